@@ -13,7 +13,7 @@ type Dialect interface {
 	// WrongType records that f is not what is allowed, such as "a string".
 	WrongType(f Field, allowed string)
 
-	// Fail records that f breaks a rule. The rule continues the field's name: "must be ...".
+	// Fail records that f breaks a rule. rule follows the field's name in the message: "must be ...".
 	Fail(f Field, rule string)
 }
 

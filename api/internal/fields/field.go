@@ -43,7 +43,7 @@ func (f Field) Given() bool { return f.Raw != nil && f.Raw[0] != 'n' }
 // IsNull reports whether the field is present as null.
 func (f Field) IsNull() bool { return f.Present() && !f.Given() }
 
-// Fail records that the field is invalid. The rule continues its name: "must be ...".
+// Fail records that the field is invalid. rule follows its name in the message: "must be ...".
 func (f Field) Fail(rule string) { f.parent.dialect.Fail(f, rule) }
 
 // WrongType records that the value, which must be present, is not what is allowed, such as "a string".
@@ -66,7 +66,7 @@ func (f Field) NotNull() Field {
 }
 
 // Fixed records an error if the field has another text than current, which cannot change. An empty
-// text is no value, since typed clients send it for one that they lack.
+// string counts as absent, because statically typed clients send "" for a field that they have not set.
 func (f Field) Fixed(current string) {
 	if !f.Given() || f.Raw[0] != '"' {
 		return

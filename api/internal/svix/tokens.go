@@ -125,7 +125,7 @@ func (t *Tokens) refusal(token []byte) error {
 }
 
 // authenticate returns either a verified JWT or an API key. It refuses the keys of the operator's
-// account, whose tokens would survive a change of the admin token.
+// account: a change of the admin token revokes those keys, but JWTs issued with them would stay valid.
 func (t *Tokens) authenticate(token []byte, now time.Time) (v *verifiedToken, k engine.Key, err error) {
 	token, _, _ = bytes.Cut(token, []byte("|")) // Svix's Terraform provider appends an environment
 	if bytes.Count(token, []byte(".")) == 2 {
@@ -186,7 +186,7 @@ func isPollToken(token []byte) bool { return bytes.HasPrefix(token, []byte(endpo
 // pollGrant authenticates the token of a polling endpoint, which acts as the application's customer.
 func (t *Tokens) pollGrant(token []byte) (engine.AccountID, rest.Grant, web.Caller, error) {
 	var app, endpoint [20]byte
-	account, secret, _ := locator.Parse(token[len(endpoints.PollTokenPrefix):], &app, &endpoint) // no account has the id 0
+	account, secret, _ := locator.Parse(token[len(endpoints.PollTokenPrefix):], &app, &endpoint) // a malformed token gives account 0, which never exists
 	own, err := private.Of(t.env.Engine).Polls.Authenticate(engine.AccountID(account), app, endpoint, secret)
 	if errors.Is(err, fanout.ErrNotFound) {
 		err = rest.ErrInvalidToken
@@ -229,7 +229,8 @@ func (t *Tokens) customerOf(a engine.AccountID, v *verifiedToken) (web.Caller, e
 	return c, nil
 }
 
-// maker returns the key or operator token that makes tokens for an account's applications.
+// maker looks up the credential that issues an application's token: an API key of the account, or
+// else an operator token. It fails if that credential is revoked or expired.
 func (t *Tokens) maker(a engine.AccountID, id engine.KeyID) (engine.Key, error) {
 	k, err := t.env.Engine.ValidKey(a, id)
 	if err != nil {
@@ -241,7 +242,7 @@ func (t *Tokens) maker(a engine.AccountID, id engine.KeyID) (engine.Key, error) 
 }
 
 // customerGrant returns the permissions of an application's token. If the application does not
-// exist, there is neither an account nor an application.
+// exist, it returns account 0, a Grant without an application, and no error.
 func (t *Tokens) customerGrant(v *verifiedToken) (engine.AccountID, rest.Grant, error) {
 	g := rest.Grant{FeatureFlags: v.FeatureFlags}
 	if v.Capabilities == nil {

@@ -26,7 +26,8 @@ type cluster struct {
 const (
 	adminToken = "operator-of-a-torture-run"
 
-	// maxAttemptsInFlight is --max-in-flight. It bounds how many attempts may be unrecorded or late.
+	// maxAttemptsInFlight is --max-in-flight. It bounds how many attempts may have no result in the log
+	// yet, and how many may arrive from a former leader after its successor was seen.
 	maxAttemptsInFlight = 64
 )
 

@@ -18,7 +18,8 @@ type behindLog struct {
 	each *quota.Limiter[limitOfLane]
 }
 
-// A limitOfLane includes the limit, so that a raised limit that falls short is logged too.
+// A limitOfLane is the key by which the warning is rate-limited. It includes the lane's concurrency
+// limit, so that a lane that is still behind after its limit was raised is logged again.
 type limitOfLane struct {
 	lane  scheduler.LaneKey
 	limit int

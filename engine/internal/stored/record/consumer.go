@@ -12,7 +12,7 @@ import (
 )
 
 // Consumers are the consumers of polling endpoints, under their application, endpoint and name. The
-// numbers have a fixed size, so that a commit works while the disk is full.
+// numbers have a fixed size, so that committing a consumer's position never enlarges its record.
 var Consumers = Declare(Kind[polling.Consumer]{
 	Prefix: 'z', Name: "consumer", Plural: "consumers", Protocol: protocol.Release0_4,
 	MaxCount: 100_000_000, MaxBytes: 1 << 10, // polling.MaxConsumers is the real bound
@@ -36,7 +36,8 @@ var Consumers = Declare(Kind[polling.Consumer]{
 	},
 })
 
-// ConsumerEntry returns the audit entry of a change to a consumer. Its commits get none.
+// ConsumerEntry returns the audit entry of a change to a consumer. Ordinary commits of its position
+// are not audited.
 func ConsumerEntry(a account.ID, action audit.Action, c *polling.Consumer) *audit.Entry {
 	e := audit.New(a, action, fanout.EndpointPrefix.Format(c.Endpoint), c.Name)
 	e.App = fanout.AppPrefix.Format(c.App)
