@@ -9,7 +9,6 @@ import (
 	"testing"
 	"time"
 
-
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/engine/account"
 )

@@ -3,7 +3,6 @@ package engine
 import (
 	"testing"
 
-
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/internal/private"
 	"github.com/harepost/harepost/internal/search"

@@ -1,9 +1,9 @@
 package membership
 
 import (
-	"strings"
 	"bytes"
 	"fmt"
+	"strings"
 	"testing"
 	"testing/synctest"
 
