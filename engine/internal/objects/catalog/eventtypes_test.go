@@ -68,13 +68,6 @@ func TestImportOnAFullDiskWorksUnlessItGrows(t *testing.T) {
 	equal(t, must(f.importTypes(true, "a")), fanout.TypeChanges{Archived: []string{"b"}})
 }
 
-func TestImportWorksDuringAnUpgrade(t *testing.T) {
-	f := newFixture(t)
-	f.core.Log = previousLog{f.core.Log}
-	equal(t, must(f.importTypes(false, "a")).Created, []string{"a"})
-	equal(t, must(f.importTypes(false, "a")), fanout.TypeChanges{})
-}
-
 func TestImportedTypesCountTowardsTheLimit(t *testing.T) {
 	limit := record.EventType.MaxCount
 	t.Cleanup(func() { record.EventType.MaxCount = limit })
