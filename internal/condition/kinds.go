@@ -108,7 +108,7 @@ var (
 	RestoreNeeded = declare(Kind{"restore_needed", Error, OperatorOnly, false, "backup", "Empty server",
 		"If this server has lost its disk, stop it and restore. If it is a new server, create its first account."})
 	TwoServersActive = declare(Kind{"two_servers_active", Error, OperatorOnly, false, "backup", "Two servers deliver",
-		"Stop the server that should not deliver; this error ends within two minutes. If both should deliver, give one another --backup-to."})
+		"Stop the server that should not deliver; this error ends within two minutes. Delete its lineage once you need nothing that it has accepted. If both should deliver, give one another --backup-to."})
 	BackupsVanished = declare(Kind{"backups_vanished", Warning, OperatorOnly, false, "backup", "Backups vanished",
 		"If the target's disk was unmounted, the new backups may be on the server's own disk: delete them, and mount it again. Otherwise find what has deleted the backup, such as a lifecycle rule. This warning ends after 24 hours."})
 	LineageSplit = declare(Kind{"backup_lineage_split", Warning, OperatorOnly, false, "backup", "Two servers, one history",

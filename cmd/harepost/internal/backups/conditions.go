@@ -64,7 +64,7 @@ func (s *Scheduler) ReportConditions(survey *condition.Survey) error {
 		add(condition.LogBehind, "", since, "", "The backup target lacks the data since %s: %.500s.", since.Format(time.RFC3339), cause)
 	}
 	target := s.Target.Locate(storePrefix + p.storeID)
-	if len(p.otherStores) > 0 && s.Source.IsEmpty() {
+	if s.awaitsRestore() {
 		from := s.Target.Locate("") // given the whole target, restore lists the stores
 		if len(p.otherStores) == 1 {
 			from = s.Target.Locate(p.otherStores[0])

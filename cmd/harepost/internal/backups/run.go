@@ -31,6 +31,9 @@ func (r *run) backUp(ctx context.Context) (err error) {
 		return err
 	}
 	r.surveyIfDue(ctx)
+	if !r.isRequested && r.awaitsRestore() {
+		return nil
+	}
 	var isExtra, isContested bool
 	r.update(func(p *progress) { isExtra, isContested = r.isRequested || p.lacksBase(), p.contested != nil })
 	if checked := r.series.checked(); len(checked) > 0 && !isContested {

@@ -222,8 +222,12 @@ func (s *Scheduler) update(change func(p *progress)) {
 // isDue reports whether to start a run. It is always true for a new writer, because the writer must
 // read the target to learn when the last backup was made.
 func (w *writer) isDue() (due bool) {
-	now := w.Source.Now()
+	now, awaitsRestore := w.Source.Now(), w.awaitsRestore()
 	w.update(func(p *progress) {
+		if awaitsRestore && !p.request.isOwed() {
+			p.dueAt = now // so that the backup does not become overdue
+			return
+		}
 		if p.dueAt.After(now) && p.last.time.Sub(now) > maxSkew { // the clock was set back
 			p.dueAt = now
 		}
@@ -233,6 +237,14 @@ func (w *writer) isDue() (due bool) {
 		due = p.request == requestRunning || (p.request.isOwed() || needsBase || !now.Before(p.dueAt)) && !time.Now().Before(p.retryAt)
 	})
 	return due && w.Source.IsLeader()
+}
+
+// awaitsRestore reports whether the server is empty while its target has another store. The server then
+// makes no scheduled backup, because a restore would have to choose between that store and an empty one.
+func (s *Scheduler) awaitsRestore() bool {
+	var hasOtherStore bool
+	s.update(func(p *progress) { hasOtherStore = len(p.otherStores) > 0 })
+	return hasOtherStore && s.Source.IsEmpty()
 }
 
 // covers reports whether e serves as the backup for the latest scheduled time.

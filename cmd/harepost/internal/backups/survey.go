@@ -25,6 +25,11 @@ func (p *progress) resurveySoon() {
 	}
 }
 
+// resurveyIn makes a survey due after a delay that is shorter than surveyInterval.
+func (p *progress) resurveyIn(delay time.Duration) {
+	p.resurveys, p.surveyAt = true, time.Now().Add(delay-surveyInterval)
+}
+
 // surveyIfDue makes a survey if one is due. A survey lists the whole target, to find the other stores
 // and the outlived lineages of the writer's store.
 func (w *writer) surveyIfDue(ctx context.Context) {
@@ -39,6 +44,7 @@ func (w *writer) surveyIfDue(ctx context.Context) {
 	}
 	stores, err := readStores(ctx, w.Target)
 	if err != nil { // the heartbeats report a failing target
+		w.update(func(p *progress) { p.resurveyIn(listInterval) })
 		return
 	}
 	var others []string
@@ -59,10 +65,10 @@ func (w *writer) surveyIfDue(ctx context.Context) {
 	// a backup that was just made.
 	outlived = slices.DeleteFunc(outlived, func(o Outlived) bool { return now.Sub(o.LastWrite) < silenceTime })
 	w.update(func(p *progress) {
-		if len(outlived) == 0 && resurveys { // survey again after silenceTime, when that heartbeat is old enough
-			p.surveyAt = time.Now().Add(silenceTime - surveyInterval)
-		}
 		p.otherStores, p.outlived, p.resurveys = others, outlived, resurveys
+		if len(outlived) == 0 && resurveys { // that heartbeat is then old enough
+			p.resurveyIn(silenceTime)
+		}
 	})
 }
 

@@ -139,10 +139,14 @@ func TestEmptyServerNamesTheStoreToRestore(t *testing.T) {
 			s.isEmpty.Store(true)
 			s.options.DataDir = "/no/such/data"
 		})
+		s.passDays(1)
+		s.expect("")
 		got := s.conditions()[0]
 		must.Equal(t, "the condition", []any{got.Kind, got.Command},
 			[]any{condition.RestoreNeeded, "harepost restore --replace " + filepath.Join(dir, "store-a") + " /no/such/data"})
 		s.isEmpty.Store(false)
+		pass(time.Minute)
+		s.expect("27-03-04")
 		for _, c := range s.conditions() {
 			must.Equal(t, c.Kind.Name+" is a notice", c.Kind.Severity, condition.Notice)
 		}

@@ -24,7 +24,7 @@ Stop the original first, or both deliver the same webhooks and take rows from th
 
 // Run activates the server after the user has confirmed it.
 func (c *ActivateCmd) Run(sh *terminal.Shell, api *remote.Session) error {
-	if err := sh.Confirm(c.Yes, "This would let the copy deliver, read its sources and run its schedules. If the original still runs, both do."); err != nil {
+	if err := sh.Confirm(c.Yes, "This would let the copy deliver, read its sources and run its schedules. If the original still runs, both do. Data that only the other server has accepted stays missing."); err != nil {
 		return err
 	}
 	return view.Of(func(sh *terminal.Shell, result struct{ Activated bool }) {

@@ -64,7 +64,9 @@ func (srv *Server) announceRestore() {
 	if !l.RestoredAt.IsZero() {
 		srv.log.Info("the data was restored", "restored_at", l.RestoredAt, "data_until", l.DataUntil, "lineage", l.ID)
 	}
-	if l.Mode != lineage.Active {
+	if l.Mode.IsCheck() {
+		srv.log.Warn("this server is a copy until its check has ended: it sends nothing and refuses sends", "reason", l.Reason())
+	} else if l.Mode != lineage.Active {
 		srv.log.Warn("this server is a copy: it sends nothing and refuses sends; harepost activate ends that", "reason", l.Reason())
 	}
 }

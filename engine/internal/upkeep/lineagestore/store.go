@@ -301,10 +301,11 @@ func (s *Store) Report(survey *condition.Survey) error {
 	case lineage.OriginalAlive:
 		c.Advice = "To replace the original, stop it. Then stop this server and restore again with --replace, or activate it and lose what the original has accepted since."
 	case lineage.OriginalAhead:
-		c.Advice = "To get that data, stop this server and restore again with --replace. To continue without the data, activate this server."
+		c.Command = "" // the command to paste must not be the one that loses data
+		c.Advice = "To get that data, stop this server and restore again with --replace. To continue without the data, run `harepost activate`."
 	case lineage.CheckingSuccessor, lineage.Replaced:
-		c.Since, c.Cause = time.Time{}, "The server is a copy, and sends nothing: "+l.Reason()+"."
-		c.Advice = "Stop this server, because its data is out of date. Activate it only if the restored server was a drill, and stop that server first."
+		c.Since, c.Command, c.Cause = time.Time{}, "", "The server is a copy, and sends nothing: "+l.Reason()+"."
+		c.Advice = "Stop this server, because its data is out of date. Only if the restored server was a drill, stop that one instead, and run `harepost activate` here."
 	}
 	if l.Mode.IsCheck() { // activating the server would skip the check
 		c.Kind, c.Command, c.Advice = condition.Copy, "", "Wait for the result."
