@@ -18,6 +18,7 @@ import (
 
 	"github.com/harepost/harepost/api"
 	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/internal/apicode"
 	"github.com/harepost/harepost/test/harnesstest"
 )
 
@@ -222,7 +223,13 @@ func statusNumber(name string) string {
 	return name
 }
 
-// textTemplate evaluates a string concatenation, with "*" for each operand that is not a literal.
+// namedCodes holds the value of each constant that the API's source uses in place of a literal.
+var namedCodes = map[string]string{
+	"apicode.InsufficientScope": apicode.InsufficientScope,
+	"apicode.Copy":              apicode.Copy,
+}
+
+// textTemplate evaluates a string concatenation, with "*" for each operand whose value is not known.
 func textTemplate(expr ast.Expr) string {
 	switch e := expr.(type) {
 	case *ast.BinaryExpr:
@@ -230,6 +237,10 @@ func textTemplate(expr ast.Expr) string {
 	case *ast.BasicLit:
 		if text, err := strconv.Unquote(e.Value); err == nil {
 			return text
+		}
+	case *ast.SelectorExpr:
+		if code, ok := namedCodes[types.ExprString(e)]; ok {
+			return code
 		}
 	}
 	return "*"
