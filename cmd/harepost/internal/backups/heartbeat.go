@@ -134,10 +134,11 @@ func (w *writer) keepBeating(ctx context.Context) {
 			return
 		}
 		w.update(func(p *progress) { p.beats.note(err, w.Logger, "keep its heartbeat in the backup target") })
-		advice, _ := w.Target.retainsDeleted(timed, path.Join(w.storeFolder, aliveFolder)) // usable despite an error
-		if err == nil {
-			w.update(func(p *progress) { p.retained = advice })
+		if err != nil {
+			return
 		}
+		advice, _ := w.Target.retainsDeleted(timed, path.Join(w.storeFolder, aliveFolder)) // usable despite an error
+		w.update(func(p *progress) { p.retained = advice })
 	})
 }
 
