@@ -14,7 +14,6 @@ import (
 	"github.com/harepost/harepost/engine/internal/limits/space"
 	"github.com/harepost/harepost/engine/seal"
 	"github.com/harepost/harepost/engine/state"
-	"github.com/harepost/harepost/internal/lineage"
 	"github.com/harepost/harepost/internal/memory"
 	"github.com/harepost/harepost/internal/osfile"
 	"github.com/harepost/harepost/internal/script"
@@ -45,7 +44,7 @@ type Options struct {
 
 	// HasSuccessor is for the harepost program too. A new leader calls it before its first delivery.
 	// If it returns true, the engine is a copy until the program has checked whether that successor runs.
-	HasSuccessor lineage.SuccessorLookup
+	HasSuccessor func(storeID, lineageID string) bool
 
 	// DevLoopback lets every account send to loopback without a verified domain. It is meant for
 	// local development only.

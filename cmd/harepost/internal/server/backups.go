@@ -36,7 +36,7 @@ func (srv *Server) newBackups() *backups.Scheduler {
 	return backups.New(o)
 }
 
-// hasSuccessor is the engine's lineage.SuccessorLookup. An ordinary failover does not wait for the
+// hasSuccessor is the engine's Options.HasSuccessor. An ordinary failover does not wait for the
 // target, because it is too short for a restored server to take over.
 func (srv *Server) hasSuccessor(storeID, lineageID string) bool {
 	if srv.cfg.backups.Target == nil {
