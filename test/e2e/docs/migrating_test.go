@@ -19,7 +19,7 @@ func TestVariablesThatReplaceSvixsWork(t *testing.T) {
 	const secret = "the secret that Svix has"
 	_, text, _ := strings.Cut(readText(t, manual+"migrating.md"), "### Replace Svix's container")
 	text, _, _ = strings.Cut(text, "\n## ")
-	text += matchesInFile(t, manual+"svix-import.md", `(?s)\n## Svix's variables\n.*`)[0][0]
+	text += matchesInFile(t, manual+"migrating.md", `(?s)\n## Svix's variables\n.*`)[0][0]
 	address := harnesstest.Address(t)
 	values := strings.NewReplacer(`":8071"`, address, "${SVIX_JWT_SECRET", secret, "${HAREPOST_ADMIN_TOKEN", svixuser.AdminToken)
 	env := []string{"HAREPOST_DATA_DIR=" + t.TempDir()}
