@@ -13,11 +13,11 @@ import (
 )
 
 // TestTroubleshootingQuotesExistingMessages checks that each message in the first column of
-// diagnostics.md is part of a string literal in the product. "..." matches any text.
+// troubleshooting.md is part of a string literal in the product. "..." matches any text.
 func TestTroubleshootingQuotesExistingMessages(t *testing.T) {
 	literals := productLiterals(t)
 	found := 0
-	for line := range strings.Lines(readText(t, manual+"diagnostics.md")) {
+	for line := range strings.Lines(readText(t, manual+"troubleshooting.md")) {
 		row, isRow := strings.CutPrefix(line, "| ")
 		cell, _, _ := strings.Cut(row, " |")
 		if !isRow || cell == "message" || cell == "---" {
