@@ -11,6 +11,8 @@ import (
 type object struct {
 	names  []string
 	values map[string]json.RawMessage
+	// parsed has the members that get has read. Without it, each $ref would parse most of the file.
+	parsed map[string]*object
 }
 
 // UnmarshalJSON reads the members in order.
@@ -20,6 +22,7 @@ func (o *object) UnmarshalJSON(text []byte) error {
 		return fmt.Errorf("%.40s is not an object", text)
 	}
 	o.values = map[string]json.RawMessage{}
+	o.parsed = map[string]*object{}
 	for d.More() {
 		name, err := d.Token()
 		if err != nil {
@@ -38,11 +41,14 @@ func (o *object) UnmarshalJSON(text []byte) error {
 // get returns the object at a path of names, or an empty object.
 func (o *object) get(path ...string) *object {
 	for _, name := range path {
-		var next object
-		if o.values[name] == nil || json.Unmarshal(o.values[name], &next) != nil {
-			return &object{}
+		if o.parsed[name] == nil {
+			var next object
+			if o.values[name] == nil || json.Unmarshal(o.values[name], &next) != nil {
+				return &object{}
+			}
+			o.parsed[name] = &next
 		}
-		o = &next
+		o = o.parsed[name]
 	}
 	return o
 }

@@ -54,3 +54,29 @@ func TestEveryRouteIsShown(t *testing.T) {
 		}
 	}
 }
+
+// TestRouteNamesItsCommonParametersAndErrors checks that shared definitions are printed once,
+// and that a route names those that not every route has.
+func TestRouteNamesItsCommonParametersAndErrors(t *testing.T) {
+	openapi, err := os.ReadFile("../../api/openapi.json")
+	if err != nil {
+		t.Fatal(err)
+	}
+	text, err := reference(openapi)
+	if err != nil {
+		t.Fatal(err)
+	}
+	page := string(text)
+	for _, row := range []string{"\n| 408 |", "\n| 401 |", "\n| `consistency` |"} {
+		if n := strings.Count(page, row); n != 1 {
+			t.Errorf("the row %q is printed %d times, want once", row, n)
+		}
+	}
+	_, send, _ := strings.Cut(page, "### POST /v1/send\n")
+	send, _, _ = strings.Cut(send, "\n### ")
+	for _, want := range []string{"| `Idempotency-Key` |", "(#common-parameters): `account_id`.", "| 429 |", "401, 404, 409, 507."} {
+		if !strings.Contains(send, want) {
+			t.Errorf("POST /v1/send lacks %q:\n%s", want, send)
+		}
+	}
+}
