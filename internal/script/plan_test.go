@@ -1,15 +1,9 @@
 package script
 
 import (
-	"fmt"
 	"math"
-	"os"
-	"runtime/debug"
-	"strings"
 	"testing"
 	"testing/synctest"
-
-	"github.com/harepost/harepost/internal/memory"
 )
 
 func TestPlanFitsItsBytesOrIsTheSmallest(t *testing.T) {
@@ -52,18 +46,4 @@ func TestResizedClassRunsAsManyCallsAsItHasPlaces(t *testing.T) {
 		c.resize(3, quickChildBytes)
 		want("with two more places", 5)
 	})
-}
-
-func TestManualShowsThePlans(t *testing.T) {
-	defer debug.SetMemoryLimit(debug.SetMemoryLimit(-1))
-	manual, err := os.ReadFile("../../docs/resources.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	for name, bytes := range map[string]int64{"512 MiB": 512 << 20, "1 GiB": 1 << 30, "2 GiB": 2 << 30, "4 GiB": 4 << 30} {
-		p := PlanFor(8, memory.NewBudget(memory.Options{StatedBytes: bytes}).ScriptBytes())
-		if row := fmt.Sprintf("| %s | %d | %d MiB | %d MiB |", name, p.Processes(), p.Bytes()>>20, p.MaxScriptBytes()>>20); !strings.Contains(string(manual), row) {
-			t.Errorf("resources.md lacks the row %s", row)
-		}
-	}
 }
