@@ -357,6 +357,10 @@ api-docs: ## generate both OpenAPI documents from the routes and types, and docs
 metric-docs: ## generate the table in docs/metrics.md from internal/metricdoc/metrics.txt
 	$(GOTEST) -count=1 ./internal/metricdoc -run '^TestManualListsEveryMetric$$' -update-manual
 
+.PHONY: help-docs
+help-docs: ## generate the tables in docs/settings.md and docs/command-line.md from the program's help
+	$(GOTEST) -count=1 ./test/e2e/docs -run '^TestManualListsEvery(Flag|Command)$$' -update-manual
+
 .PHONY: manifests
 manifests: ## generate deploy/kubernetes from the Helm chart, and copy the alerts and the dashboard into it
 	tools/manifests.sh

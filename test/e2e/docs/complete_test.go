@@ -8,7 +8,6 @@ import (
 	"go/types"
 	"io/fs"
 	"net/http"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -19,7 +18,6 @@ import (
 	"github.com/harepost/harepost/api"
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/internal/apicode"
-	"github.com/harepost/harepost/test/harnesstest"
 )
 
 // TestErrorsPageListsEveryError compares errors.md with the errors in the API's source.
@@ -51,36 +49,6 @@ func TestErrorExamplesMatchSource(t *testing.T) {
 			t.Errorf("openapi.json: the API never returns the error %s with the detail %s", m[1], m[2])
 		}
 	}
-}
-
-// TestCommandLinePageMatchesHelp compares the commands and exit statuses in command-line.md with
-// the program's help. The row "`keys create`, `list`" names two commands of keys, and the two pages
-// on benchmarks name the scenarios of bench.
-func TestCommandLinePageMatchesHelp(t *testing.T) {
-	_, help, _ := strings.Cut(programHelp(t, "help", "all"), "\nCommands:\n")
-	entry := regexp.MustCompile(`(?m)^ {2,3}(\d+|[a-z][a-z-]*(?: [a-z-]+)*)(?: \(.*?\))?(?:  |$)`)
-	var want, got []string
-	for _, m := range entry.FindAllStringSubmatch(help, -1) {
-		want = append(want, m[1])
-	}
-	for _, row := range matchesInFile(t, manual+"command-line.md", "(?m)^\\| (?:(`[a-z][^|]*)|(\\d+)) \\|") {
-		group := ""
-		for _, name := range codeSpans(row[1]) {
-			if i := strings.LastIndexByte(name, ' '); i >= 0 {
-				group, name = name[:i+1], name[i+1:]
-			}
-			got = append(got, group+name)
-		}
-		if row[2] != "" {
-			got = append(got, row[2])
-		}
-	}
-	for _, page := range []string{"benchmarking.md", "contributing/benchmarks.md"} {
-		for _, row := range matchesInFile(t, manual+page, "(?m)^\\| `([a-z-]+)` \\|") {
-			got = append(got, "bench "+row[1])
-		}
-	}
-	checkListed(t, "command-line.md", got, want)
 }
 
 var codeSpan = regexp.MustCompile("`([^`]+)`")
@@ -116,16 +84,6 @@ func matchesInFile(t *testing.T, file, expr string) [][]string {
 		t.Fatalf("%s: nothing matches %s", file, expr)
 	}
 	return matches
-}
-
-// programHelp returns the output of a command's --help.
-func programHelp(t *testing.T, command ...string) string {
-	t.Helper()
-	help, err := exec.CommandContext(t.Context(), harnesstest.Program(t), append(command, "--help")...).Output()
-	if err != nil {
-		t.Fatal(err)
-	}
-	return string(help)
 }
 
 // An apiError is an error response in the API's source. A "*" stands for computed text.
