@@ -52,6 +52,7 @@ func newTrio(t *testing.T) *trio {
 		c.nodes = append(c.nodes, n)
 		c.start(n)
 	}
+	t.Cleanup(c.stopAll)
 	var all raft.Configuration
 	for _, n := range c.nodes {
 		all.Servers = append(all.Servers, raft.Server{ID: n.id, Address: raft.ServerAddress(n.id)})
@@ -90,7 +91,9 @@ func (c *trio) stop(n *trioNode) {
 
 func (c *trio) stopAll() {
 	for _, n := range c.nodes {
-		c.stop(n)
+		if n.r != nil {
+			c.stop(n)
+		}
 	}
 }
 
@@ -188,6 +191,7 @@ func TestRaftReplacesDeposedLeadersTail(t *testing.T) {
 				acked++
 			}
 			if round%2 == 1 {
+				time.Sleep(time.Second) // until the follower has applied the entries
 				for _, n := range c.others(old) {
 					rafttest.NoError(t, n.r.Snapshot().Error())
 				}
@@ -204,7 +208,6 @@ func TestRaftReplacesDeposedLeadersTail(t *testing.T) {
 				t.Fatalf("round %d: after a restart the nodes do not converge", round)
 			}
 		}
-		c.stopAll()
 	})
 }
 
@@ -226,6 +229,7 @@ func TestRaftResumesAfterSnapshotShorterThanOldLog(t *testing.T) {
 		for i := range 12 {
 			rafttest.NoError(t, lead.r.Apply(content(3, uint64(i), 3000), time.Minute).Error())
 		}
+		time.Sleep(time.Second) // the follower learns of the last commit only with the next message
 		for _, n := range c.others(old) {
 			rafttest.NoError(t, n.r.Snapshot().Error())
 			if first, _ := bounds(t, n.s); first < 10 {
@@ -248,7 +252,6 @@ func TestRaftResumesAfterSnapshotShorterThanOldLog(t *testing.T) {
 			t.Errorf("%d snapshots were sent", n)
 		}
 		c.compare()
-		c.stopAll()
 	})
 }
 
