@@ -119,7 +119,7 @@ func (s *Server) serveConditions(ctx *fasthttp.RequestCtx) {
 	if ctx.QueryArgs().Has(noTargetArg) && s.showBackups() != nil {
 		list = append(list, condition.Condition{
 			Kind: condition.LogBehind, Subject: condition.Subject{Type: condition.OfBackups}, Command: condition.Command("cluster status"),
-			Cause:  "The leader has no --backup-to, although node " + s.o.NodeID + " has one. So no backups are made, and the log is not shipped.",
+			Cause:  "The leader has no --backup-to, although node " + s.o.NodeID + " has one. So no backups are made, and there is no continuous backup.",
 			Advice: "Restart the leader with the --backup-to of the other nodes.",
 		})
 	}

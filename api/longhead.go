@@ -31,7 +31,7 @@ const (
 )
 
 var (
-	errLongHead = errors.New("the request's head exceeds a limit")
+	errLongHead = errors.New("the request line and headers exceed a limit")
 
 	errLongHeadsFull = &problem.Problem{
 		Status:     fasthttp.StatusServiceUnavailable,

@@ -34,7 +34,7 @@ func TestCallbacksOfABarredKeyHaveOnlyTheStatus(t *testing.T) {
 	send := func(target *receiver, field, more string) string {
 		return `{"target":"` + target.url + `","delivery":{"timeout_ms":30000},"` + field + `":{"target":"` + reports.url + `","delivery":{"timeout_ms":30000}}` + more + `}`
 	}
-	const credential, warning = `,"credential":"erp"`, "barred from payloads"
+	const credential, warning = `,"credential":"erp"`, "has no payload access"
 
 	for _, method := range []string{"GET", "POST", "PUT", "PATCH", "DELETE"} {
 		s.do("POST", "/v1/send", sender, send(good, "callback", credential+`,"method":"`+method+`"`)).wantParts(202, warning)

@@ -75,7 +75,7 @@ type CallbackResponse struct {
 	Body             string      `json:"body"` // use Bytes to decode it
 	BodyEncoding     string      `json:"body_encoding,omitempty"`
 	BodyTruncated    bool        `json:"body_truncated"`
-	Withheld         string      `json:"withheld,omitempty"` // why Headers and Body are empty, for a key that is barred from payloads
+	Withheld         string      `json:"withheld,omitempty"` // why Headers and Body are empty, for a key without payload access
 }
 
 // Bytes returns the response's body, or its beginning if BodyTruncated is set.

@@ -70,7 +70,7 @@ func (e *Engine) reportNode(s *condition.Survey) error {
 	if leap := e.ClockLeap(); e.core.Clock.MayHaveBeenOff() {
 		add(condition.ClockDoubted, 1, "", "The server was off for %s, or its clock is wrong. It deletes nothing by the new time for an hour.", phrase.Duration(leap))
 	} else if leap != 0 {
-		add(condition.ClockLeapt, 1, "", "The server's clock has leapt by %s.", phrase.Duration(leap.Abs()))
+		add(condition.ClockLeapt, 1, "", "The server's clock has jumped by %s.", phrase.Duration(leap.Abs()))
 	}
 	for _, o := range e.Outages() {
 		s.Add(condition.Condition{

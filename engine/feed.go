@@ -6,6 +6,7 @@ import (
 )
 
 // openFeed connects the feed to the log. Half of LogBytes lets the log shrink below that size.
+// If more than that is not yet backed up, the continuous backup has a gap and needs a new full backup.
 func (e *Engine) openFeed() {
 	e.feed.Applied(e.state().Applied())
 	if l, ok := e.log.(shipping.Log); ok {

@@ -164,7 +164,7 @@ func TestClockAheadDropsNothing(t *testing.T) {
 		set(oneYear) // a further restart must not trust the sends of the wrong clock
 		letPass(2 * time.Minute)
 		s.expectKept("during the leap", before)
-		s.expectLog("the clock has leapt ahead")
+		s.expectLog("the clock has jumped ahead")
 		s.expectLog("type=clock.leapt")
 		if lead := metric(t, s.e, "harepost_clock_leap_seconds"); lead < 364*oneDay.Seconds() {
 			t.Errorf("the metric shows a leap of %v s", lead)
@@ -243,7 +243,7 @@ func TestClockBehindDropsNothing(t *testing.T) {
 			t.Errorf("a send is dated %s", retry.CreatedAt)
 		}
 		letPass(2 * time.Second)
-		s.expectLog("the clock has leapt back")
+		s.expectLog("the clock has jumped back")
 		set(0)
 		letPass(2 * time.Minute)
 		s.expectKept("after the correction", during)

@@ -198,7 +198,7 @@ func mayDetach(fs vfs.FS, dir, walDir, stateDir string, force bool) error {
 	}
 	for _, server := range configuration.Servers {
 		if string(server.ID) != s.NodeID && !force {
-			return fmt.Errorf("%w: the cluster has other members (%s): they would make the same deliveries. Remove them first (`harepost cluster remove`), or give --force if they are gone for good",
+			return fmt.Errorf("%w: the cluster has other members (%s): they would make the same deliveries. Remove them first (`harepost cluster remove`), or give --force if they are gone permanently",
 				ErrIdentity, membership.ServerNames(configuration.Servers))
 		}
 	}

@@ -27,6 +27,8 @@ import (
 // That gives up multiplexing, but keeps one set of rules for pooling and deadlines.
 
 const (
+	// protocolMemory is how long a host's protocol is remembered. Outdated TLS is thus offered to a host
+	// only for this long after the host has refused a modern handshake.
 	protocolMemory = 10 * time.Minute
 	protocolHosts  = 32768 // cache size
 )

@@ -170,7 +170,7 @@ var (
 	faultResetInHead    = &fault{CodeConnectionReset, "the target closed the connection inside its response"}
 	faultResetInRequest = &fault{CodeConnectionReset, "the target closed the connection while the request was sent"}
 	faultUnsolicited    = &fault{CodeConnectionReset, "the connection carried a response to no request"}
-	faultSilent         = &fault{CodeConnectionReset, "the target acknowledged nothing of the request on a kept connection"}
+	faultSilent         = &fault{CodeConnectionReset, "the target acknowledged nothing of the request on a keep-alive connection"}
 	faultUnprocessed    = &fault{CodeConnectionReset, "the target refused the HTTP/2 stream without processing it"}
 	faultStreamReset    = &fault{CodeConnectionReset, "the target reset the HTTP/2 stream before its response"}
 	faultNotFound       = &fault{CodeDNSFailure, "the target's name has no address"}

@@ -71,7 +71,7 @@ type cli struct {
 	SignatureFormat commands.SignatureFormatCmd `cmd:"" help:"Sign requests in your own format too, or in that of Stripe, GitHub or Shopify."`
 	Servers         servers.Cmd                 `cmd:"" help:"Copy settings to another server, and move an application there (needs the admin tokens)."`
 	Health          commands.HealthCmd          `cmd:"" help:"Check whether a server is ready, for container health checks."`
-	Lineages        offline.LineagesCmd         `cmd:"" help:"List and delete the lineages in a backup target."`
+	Lineages        offline.LineagesCmd         `cmd:"" help:"List and delete the backup timelines (lineages) in a backup target."`
 	Scrub           commands.ScrubCmd           `cmd:"" help:"Remove erased data from the disks now (needs the admin token)."`
 	EncryptionKey   offline.EncryptionKeyCmd    `cmd:"" help:"Generate a master key for --encryption-key-file."`
 	Bench           benchCmd                    `cmd:"" help:"Run benchmarks on this machine."`

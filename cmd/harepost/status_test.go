@@ -319,7 +319,7 @@ func TestStatusShowsARestoreAndTheShippedLog(t *testing.T) {
 		"/v1/stats":      `200 {"pending":0,"totals":{},` + backups + `,` + restore + `}}`,
 		"/v1/conditions": `200 {"verdict":"ok","data":[],"kinds":[]}`,
 	})
-	s.run("status --strict", exit.OK, "restored       2025-06-1", "with the data up to 2025-06-10T14:22:05Z\n", "log shipped 2025-06-1")
+	s.run("status --strict", exit.OK, "restored       2025-06-1", "with the data up to 2025-06-10T14:22:05Z\n", "continuous backup 2025-06-1")
 	s.run("status --json", exit.OK, `"data_until": "2025-06-10T14:22:05Z"`, `"whole_until": "2025-06-10T15:10:00Z"`, `"lineage": "9c01d2e37b6a5f40"`)
 
 	s = cannedStatus(t, map[string]string{

@@ -63,7 +63,7 @@ var (
 		"Purge dead letters, shorten the retention, or give the server more disk space or a higher --max-data-bytes."})
 	StateDamaged = declare(Kind{"state_damaged", Error, OperatorOnly, true, "disk", "Damaged files",
 		"Stop the server and check its data directory; its log names the files."})
-	ClockLeapt = declare(Kind{"clock_leapt", Error, AllAccounts, true, "clock", "Clock has leapt",
+	ClockLeapt = declare(Kind{"clock_leapt", Error, AllAccounts, true, "clock", "Clock has jumped",
 		"If the clock is wrong, correct it within the hour."})
 	ClockDoubted = declare(Kind{"clock_doubted", Notice, AllAccounts, true, "clock", "Was switched off",
 		"If the clock is right, this ends by itself within an hour. If it is wrong, correct it before then."})
@@ -77,7 +77,7 @@ var (
 		"Start the node with the key file that the other nodes have."})
 	Copy = declare(Kind{"copy", Notice, Everyone, true, "copy", "Copy",
 		"Read and search it. To let it deliver, the operator stops the original and activates the copy."})
-	CopyHeld = declare(Kind{"copy_held", Error, Everyone, true, "copy", "Held as a copy",
+	CopyHeld = declare(Kind{"copy_held", Error, Everyone, true, "copy", "Restored copy does not deliver",
 		"If this server replaces the original, the operator makes sure that the original is stopped, and activates this one."})
 	MemoryShort = declare(Kind{"memory_short", Warning, OperatorOnly, true, "server", "Short of memory",
 		"Raise the memory limit or --memory-budget-bytes."})
@@ -101,20 +101,20 @@ var (
 		"Remove the cause, and back up now."})
 	BackupFailing = declare(Kind{"backup_failing", Warning, OperatorOnly, false, "backup", "Backup failed",
 		"Remove the cause, and back up now."})
-	LogBehind = declare(Kind{"backup_log_behind", Error, OperatorOnly, false, "backup", "Log not shipped",
+	LogBehind = declare(Kind{"backup_log_behind", Error, OperatorOnly, false, "backup", "Continuous backup is behind",
 		"Repair the backup target; until then, a lost disk costs the data since that time."})
 	TargetUnusable = declare(Kind{"backup_target_unusable", Warning, OperatorOnly, true, "backup", "Backup target failing",
 		"Give the node a --backup-to and credentials that work, before it has to make the backups."})
 	RestoreNeeded = declare(Kind{"restore_needed", Error, OperatorOnly, false, "backup", "Empty server",
 		"If this server has lost its disk, stop it and restore. If it is a new server, create its first account."})
 	TwoServersActive = declare(Kind{"two_servers_active", Error, OperatorOnly, false, "backup", "Two servers deliver",
-		"Stop the server that should not deliver; this error ends within two minutes. Delete its lineage once you need nothing that it has accepted. If both should deliver, give one another --backup-to."})
+		"Stop the server that should not deliver; this error ends within two minutes. Delete its backup timeline once you need nothing that it has accepted. If both should deliver, give one another --backup-to."})
 	BackupsVanished = declare(Kind{"backups_vanished", Warning, OperatorOnly, false, "backup", "Backups vanished",
 		"If the target's disk was unmounted, the new backups may be on the server's own disk: delete them, and mount it again. Otherwise find what has deleted the backup, such as a lifecycle rule. This warning ends after 24 hours."})
 	LineageSplit = declare(Kind{"backup_lineage_split", Warning, OperatorOnly, false, "backup", "Two servers, one history",
-		"Find the other server, and stop it unless both should deliver. Delete the former lineage when no restore needs it."})
+		"Find the other server, and stop it unless both should deliver. Delete the former backup timeline when no restore needs it."})
 	LineageOutlived = declare(Kind{"backup_lineage_outlived", Warning, OperatorOnly, false, "backup", "Old backups stay",
-		"Delete the lineage, unless a restore may still need it."})
+		"Delete the backup timeline, unless a restore may still need it."})
 	DeletedBackupsStay = declare(Kind{"backup_versions_stay", Notice, OperatorOnly, false, "backup", "Deleted backups stay",
 		"Unless that is intended, add the lifecycle rule, or start the server with --backup-delete-versions."})
 	BackupsUnencrypted = declare(Kind{"backups_unencrypted", Notice, OperatorOnly, false, "backup", "Backups not encrypted",
@@ -178,9 +178,9 @@ var (
 	ManyEndpointsFailing = declare(Kind{"many_endpoints_failing", Warning, Account, false, "endpoint", "Many endpoints failing",
 		"Look for a cause that they share, such as the server's network or clock, or a changed payload."})
 	EndpointBlocked = declare(Kind{"endpoint_blocked", Warning, Customer, false, "endpoint", "Blocked",
-		"Resend the failed message, or skip it to let the others go."})
+		"Replay the failed message, or skip it to let the others go."})
 	EndpointDisabled = declare(Kind{"endpoint_disabled", Warning, Customer, false, "endpoint", "Disabled by the server",
-		"Repair the receiver, enable the endpoint, and recover its messages."})
+		"Repair the receiver, enable the endpoint, and replay its messages."})
 	EndpointFiltered = declare(Kind{"endpoint_filtered", Notice, Customer, false, "endpoint", "Filter drops all",
 		"Try the filter on a message that should pass."})
 	FilterNeverMatches = declare(Kind{"filter_never_matches", Warning, Customer, false, "endpoint", "Filter cannot match",

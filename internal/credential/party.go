@@ -72,7 +72,7 @@ func (c *Credential) ForTokenURL(target targeturl.Target) (identity, authorities
 		return false, true, "token requests lack the sender's client certificate, because a customer has chosen the token URL: " +
 			"if the token server needs it, ask the sender to set the OAuth2 client"
 	case len(t.CAs) > 0 && !c.MayVouch(t.Owner(), target):
-		return true, false, "token requests do not trust a customer's authority, because the sender has set the OAuth2 client: " +
+		return true, false, "token requests do not trust a customer's CA, because the sender has set the OAuth2 client: " +
 			"if the token server needs it, ask the sender to set the certificates"
 	}
 	return true, true, ""

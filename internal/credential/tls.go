@@ -125,7 +125,7 @@ func (t *TLS) setCAs(text string, now time.Time) error {
 	}
 	last := slices.MaxFunc(b.certs, func(a, b *x509.Certificate) int { return a.NotAfter.Compare(b.NotAfter) }).NotAfter
 	if last.Before(now) {
-		return invalid("ca", "expired on %s: ask the receiver for its current authority", day(last))
+		return invalid("ca", "expired on %s: ask the receiver for its current CA", day(last))
 	}
 	for _, c := range b.certs {
 		t.CAs = append(t.CAs, string(c.Raw))
@@ -203,7 +203,7 @@ func (t *TLS) Warnings(now time.Time) (warnings []string) {
 	for _, c := range parseAll(t.Chain[:min(len(t.Chain), 1)]) {
 		usages := c.ExtKeyUsage
 		if len(usages)+len(c.UnknownExtKeyUsage) > 0 && !slices.Contains(usages, x509.ExtKeyUsageClientAuth) && !slices.Contains(usages, x509.ExtKeyUsageAny) {
-			warnings = append(warnings, "the certificate lacks the usage for client authentication, so most receivers refuse it: get one from a private authority")
+			warnings = append(warnings, "the certificate lacks the usage for client authentication, so most receivers refuse it: get one from a private CA")
 		}
 		if now.Before(c.NotBefore) {
 			warnings = append(warnings, "the certificate is not valid before "+c.NotBefore.UTC().Format(time.RFC3339))

@@ -119,7 +119,7 @@ var All = []*Provider{{
 	alsoHeaders: []string{hubSHA1.Header}, signAlso: signHubSHA1, awaits: metaAwaits,
 }, {
 	Name: "twilio", Title: "Twilio", SecretName: "auth token",
-	Setup: "Enter the URL, with the method POST, as a status callback; the auth token is on the console's first page.",
+	Setup: "Enter the URL, with the method POST, as a status callback, with #rc=3&rp=all at its end so that Twilio retries; the auth token is on the console's first page.",
 	Rules: Rules{
 		Check: checkHMAC, Header: "X-Twilio-Signature", SignedText: "{url}{body}", Hash: "sha1", Encoding: "base64", Layout: "{signature}",
 		Key:                 "{header.I-Twilio-Idempotency-Token}",

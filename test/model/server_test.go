@@ -56,7 +56,7 @@ type errorLog struct {
 func (l *errorLog) Write(line []byte) (int, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if !bytes.Contains(line, []byte("the clock has leapt")) {
+	if !bytes.Contains(line, []byte("the clock has jumped")) {
 		l.lines = append(l.lines, string(line))
 	}
 	return len(line), nil

@@ -17,7 +17,7 @@ import (
 var errLastKey = &problem.Problem{
 	Status:  fasthttp.StatusConflict,
 	Message: "this is the account's last unrestricted key",
-	Detail: "the other keys have a smaller scope, a bar on payloads or an expiry, so none of them can replace it; " +
+	Detail: "the other keys have a smaller scope, no payload access or an expiry, so none of them can replace it; " +
 		"create another key without restrictions first, or add ?force=true",
 }
 
@@ -154,7 +154,7 @@ type keyJSON struct {
 	Name *string `json:"name" schema:"minLength: 1, maxLength: 128"`
 	// What the key may do
 	Scope string `json:"scope" schema:"enum: [full, send, read, support, backup]"`
-	// false if the key is barred from payloads and from receivers' responses
+	// false if the key may not read payloads and receivers' responses
 	Payloads bool `json:"payloads"`
 	// When the key stops working; null if never
 	ExpiresAt *time.Time `json:"expires_at"`

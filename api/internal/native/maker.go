@@ -35,6 +35,6 @@ func (h *Handlers) warnOfMaker(key uint64, w *jsondec.Warnings) {
 // warnOfWithholding warns if the callbacks of a send will lack the response.
 func warnOfWithholding(s *engine.Send, w *jsondec.Warnings) {
 	if s.WithholdResponse {
-		w.Warn("the callbacks get the response's status, but not its headers and body, because this key is barred from payloads")
+		w.Warn("the callbacks get the response's status, but not its headers and body, because this key has no payload access")
 	}
 }

@@ -302,7 +302,7 @@ func (h *Handlers) routes() []web.Route {
 		}},
 		{Method: "POST", Path: "/v1/keys", Access: Account, Scope: web.Full, Handle: h.CreateKey, Doc: web.Doc{
 			ID: "createKey", Tag: "Keys and secrets", Summary: "Create an API key",
-			Description: "The key appears only in this response. No request body is required. It inherits the expiry and the bar on payloads of the key " +
+			Description: "The key appears only in this response. No request body is required. It inherits the expiry and the limit on payload access of the key " +
 				"that creates it, and cannot exceed them.",
 			OptionalIn: "KeyRequest", Out: web.Out(201, "NewKey", "The key, which is shown only once"), NoStore: true,
 			Responses: []string{"UpgradeNodes"},

@@ -93,7 +93,7 @@ type sessionJSON struct {
 	Account *accountNameJSON `json:"account" schema:"type: [object, 'null'], examples: [{id: acc_04t9qm2x7c3e0, name: acme}]"`
 	// What the caller may do
 	Scope web.Scope `json:"scope" schema:"enum: [full, send, read, support, backup]"`
-	// false if the caller is barred from payloads
+	// false if the caller has no payload access
 	Payloads bool `json:"payloads"`
 	// The caller's key or operator token; null for the admin token
 	Key *keyJSON `json:"key" schema:"oneOf: [{$ref: Key}, {type: 'null'}]"`

@@ -71,7 +71,7 @@ type refusalJSON struct {
 	App       string    `json:"app,omitzero" schema:"maxLength: 256"` // The application of a message
 	Bytes     int       `json:"bytes" schema:"minimum: 0"`            // Its size
 	CreatedAt time.Time `json:"created_at"`                           // When it was inserted or published
-	Error     string    `json:"error" schema:"maxLength: 1100"`       // The API's error; only its beginning for a token that is barred from payloads
+	Error     string    `json:"error" schema:"maxLength: 1100"`       // The API's error; only its beginning for a token without payload access
 }
 
 // listRefused handles GET /v1/sources/{name}/refused. It never shows a request, which may have credentials.

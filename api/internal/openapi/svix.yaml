@@ -21,11 +21,11 @@ servers: [{url: /}]
 tags:
   - {name: Applications, description: Manage your customers.}
   - {name: Endpoints, description: Manage the URLs that receive an application's messages.}
-  - {name: Messages, description: 'Create, read and resend messages.'}
+  - {name: Messages, description: 'Create, read and replay messages.'}
   - {name: Attempts, description: Read the requests that were made to endpoints.}
   - {name: Polling, description: Read an endpoint's messages instead of receiving requests.}
   - {name: Inboxes, description: Receive and verify the webhooks of other services.}
-  - {name: Tasks, description: Resend or expunge many messages in the background.}
+  - {name: Tasks, description: Replay or expunge many messages in the background.}
   - {name: Event types, description: Describe the kinds of messages.}
   - {name: Operational webhooks, description: "Receive messages about your customers' endpoints. Those about an inbox also have sourceId, and its failures have the types ingest.endpoint.disabled, ingest.message.attempt.failing, ingest.message.attempt.exhausted and ingest.message.attempt.recovered."}
   - {name: Tokens, description: Give customers access to their own application.}
@@ -128,7 +128,7 @@ components:
     PayloadText:
       name: payload
       in: query
-      description: Only messages whose payload has this text of at most 256 bytes, whatever its ASCII case and JSON escapes. A key that is barred from payloads gets 403.
+      description: Only messages whose payload has this text of at most 256 bytes, whatever its ASCII case and JSON escapes. A key without payload access gets 403.
       schema: {type: string, maxLength: 256}
       example: ord_123
     WithSkipped: {name: with_skipped, in: query, description: Whether the list also has the endpoints that were skipped, schema: {type: boolean, default: false}, example: true}
@@ -652,7 +652,7 @@ components:
       description: An OAuth2 client. It replaces all earlier settings, including the secrets.
       required: [tokenUrl, clientId]
       properties:
-        tokenUrl: {type: string, maxLength: 8192, description: "The token server's URL, which passes the address guard"}
+        tokenUrl: {type: string, maxLength: 8192, description: "The token server's URL, which is subject to SSRF protection"}
         clientId: {type: string, maxLength: 1024, description: The client's id}
         grantType: {type: string, enum: [clientCredentials, refreshToken], description: 'How tokens are requested. Default: the first.'}
         authMethod: {type: string, enum: [clientSecretBasic, clientSecretPost, clientSecretJwt, tlsClientAuth], description: 'How the client authenticates itself. Default: the first. The third sends a signed assertion (RFC 7523). The last uses only the client certificate of the mTLS settings (RFC 8705).'}
@@ -700,16 +700,16 @@ components:
       examples: [{subject: CN=webhooks, issuer: CN=Your App CA, fingerprint: '3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f', expiresAt: '2027-06-10T14:22:10Z'}]
     CA:
       type: object
-      description: The authorities that an endpoint's certificate must come from
+      description: The CAs that an endpoint's certificate must come from
       properties:
-        cert: {type: [string, 'null'], maxLength: 32768, description: PEM; null for the server's own authorities}
+        cert: {type: [string, 'null'], maxLength: 32768, description: PEM; null for the server's own CAs}
       examples: [{cert: "-----BEGIN CERTIFICATE-----\nMIHWMIGJAhQkPhHOuFpL8lLSpMk71JAcIWk6KjAFBgMrZXAwDTELMAkGA1UEAwwC\nY2EwIBcNMjYxMjI3MTA1ODU3WhgPMjEyNjEyMDMxMDU4NTdaMA0xCzAJBgNVBAMM\nAmNhMCowBQYDK2VwAyEA+N4lVXHgcMklsWpSdZ6dtLAqoqRwuCuya33V45LBdqww\nBQYDK2VwA0EA1nO5karZGiOfoZMULGr2h5Lg1Mjh1CnOEEuEGJM0UC8tyu8QvpHK\nOM6NBNc0ERPuLjX4PT8qgHPeUDnUADOhCg==\n-----END CERTIFICATE-----\n"}]
     MTLSIn:
       type: object
-      description: A client certificate, the receiver's authorities, or both
+      description: A client certificate, the receiver's CAs, or both
       properties:
         identity: {type: string, maxLength: 32768, description: 'PEM: the private key, its certificate and any intermediates, in any order. The key is never returned.'}
-        ca: {type: string, maxLength: 32768, description: "PEM: the authorities that the receiver's certificate must come from, in place of the server's"}
+        ca: {type: string, maxLength: 32768, description: "PEM: the CAs that the receiver's certificate must come from, in place of the server's"}
         byCustomer: {type: boolean, description: 'Treats them as set by a customer, as they were on another server.', examples: [true]}
         origins: {type: array, items: {type: string, maxLength: 300}, maxItems: 32, description: "The origins that may get it, such as https://*.your-app.com. Default: the origin of the endpoint's URL.", minItems: 1}
       examples:
@@ -852,7 +852,7 @@ components:
       examples: [{data: [], iterator: null, prevIterator: null, done: true}]
     Transformations:
       type: [object, 'null']
-      description: Input for the scripts of endpoints, of at most 16 KiB. Two members also replace the payload or its content type.
+      description: Input for the scripts of endpoints. A script can read at most 64 KiB of it. Two members also replace the payload or its content type.
       properties:
         rawPayload: {type: [string, 'null'], description: 'Text to deliver instead of payload, in any format'}
         headers:
@@ -977,7 +977,7 @@ components:
     BulkReplay:
       type: object
       allOf: [{$ref: Period}]
-      description: The messages to send again
+      description: The messages to replay
       properties:
         eventTypes: {type: [array, 'null'], items: {$ref: SelectedType}, maxItems: 100, description: 'Only these event types, of at most 4,096 characters together'}
         channel: {type: [string, 'null'], pattern: '^[A-Za-z0-9._:+-]+$', maxLength: 256, description: Only messages with this channel, examples: [eu]}
@@ -1180,7 +1180,7 @@ components:
       description: The limits of an application's token
       properties:
         expiry: {type: [integer, 'null'], minimum: 3600, maximum: 604800, description: Seconds until the token expires; 28 days by default}
-        capabilities: {type: [array, 'null'], items: {type: string, enum: $Capabilities}, maxItems: 12, description: 'What the token may do; everything by default. ViewBase is always included, and no route needs ManageTransformations.'}
+        capabilities: {type: [array, 'null'], items: {type: string, enum: $Capabilities}, maxItems: 12, description: 'What the token may do; everything by default. ViewBase is always included.'}
         readOnly: {$ref: Flag, description: 'Leaves only ViewBase, and ViewEndpointSecret if capabilities has it'}
         featureFlags: {type: [array, 'null'], items: {$ref: Name}, description: 'Shows the event types with these flags. The list may take 8,192 bytes as JSON.'}
         application: {anyOf: [{$ref: AppIn}, {type: 'null'}], description: 'Creates the application if the path has an unknown uid, which must equal the uid here', examples: [{uid: shop, name: Shop}]}

@@ -594,11 +594,11 @@ components:
         headers_truncated: {type: boolean, const: true, description: Some headers are missing}
         body: {type: string, maxLength: 1398104, description: 'Up to 1 MiB of the body, as it was sent'}
         body_encoding: {type: string, const: base64, description: Absent if body is text}
-        withheld: {type: string, maxLength: 255, description: "Why headers and body are empty: the send's key is barred from payloads"}
+        withheld: {type: string, maxLength: 255, description: "Why headers and body are empty: the send's key has no payload access"}
         body_truncated: {type: boolean, description: The response had more than body}
       examples:
         - {status: 200, headers: {Content-Type: [image/png]}, headers_truncated: true, body: iVBORw0KGgo=, body_encoding: base64, body_truncated: true}
-        - {status: 200, headers: {}, headers_truncated: true, body: '', body_truncated: true, withheld: 'the key that made the send is barred from payloads and responses: send with a key that may read them'}
+        - {status: 200, headers: {}, headers_truncated: true, body: '', body_truncated: true, withheld: 'the key that created the send has no access to payloads and responses: send with a key that may read them'}
     BatchResults:
       type: object
       description: The results of a batch.
@@ -699,7 +699,7 @@ components:
       examples: [{whole_until: '2026-06-10T14:22:05Z'}]
     OutlivedLineage:
       x-go: backups.Outlived
-      description: A lineage whose backups are older than the retention. No server deletes it.
+      description: A backup timeline whose backups are older than the retention. No server deletes it.
       examples: [{id: first, last_write: '2026-04-02T09:12:40Z', backups: 9}]
     Restore:
       x-go: native.restoreJSON
@@ -873,7 +873,7 @@ components:
       properties:
         name: {type: [string, 'null'], description: 'Printable characters, without a space at either end', minLength: 1, maxLength: 128}
         scope: {type: [string, 'null'], enum: [full, send, read, support, null], default: full, description: 'send only sends; read only reads; support reads, replays and resends'}
-        payloads: {type: [boolean, 'null'], default: true, description: false bars the key from payloads and from receivers' responses}
+        payloads: {type: [boolean, 'null'], default: true, description: false denies the key access to payloads and to receivers' responses}
         expires_at: {type: [string, 'null'], format: date-time, description: When the key stops working; never by default}
       examples: [{name: help desk, scope: support, payloads: false, expires_at: '2031-06-10T00:00:00Z'}]
     NewKey:
@@ -890,8 +890,8 @@ components:
       required: [scope]
       properties:
         name: {type: [string, 'null'], description: 'Printable characters, without a space at either end', minLength: 1, maxLength: 128}
-        scope: {type: string, enum: [read, backup], description: 'read only reads; backup only takes backups, and cannot be barred from payloads'}
-        payloads: {type: [boolean, 'null'], default: true, description: false bars the key from payloads and from receivers' responses}
+        scope: {type: string, enum: [read, backup], description: 'read only reads; backup only takes backups, and always has payload access'}
+        payloads: {type: [boolean, 'null'], default: true, description: false denies the key access to payloads and to receivers' responses}
         expires_at: {type: [string, 'null'], format: date-time, description: When the key stops working; never by default}
       examples: [{name: nightly, scope: backup, payloads: true, expires_at: '2031-06-10T00:00:00Z'}]
     NewOperatorToken:
@@ -1027,10 +1027,10 @@ components:
         oauth: {$ref: OAuthRequest}
         mtls:
           type: object
-          description: A client certificate, the receiver's authorities, or both
+          description: A client certificate, the receiver's CAs, or both
           properties:
             identity: {type: string, maxLength: 32768, description: 'PEM: the private key, its certificate and any intermediates, in any order. The key is never returned.'}
-            ca: {type: string, maxLength: 32768, description: "PEM: the authorities that the receiver's certificate must come from, in place of the server's"}
+            ca: {type: string, maxLength: 32768, description: "PEM: the CAs that the receiver's certificate must come from, in place of the server's"}
           examples: [{identity: "-----BEGIN CERTIFICATE-----\nMIIB…\n-----END CERTIFICATE-----\n", ca: "-----BEGIN CERTIFICATE-----\nMIIB…\n-----END CERTIFICATE-----\n"}]
       examples: [{origins: [https://api.your-app.com], oauth: {token_url: https://login.your-app.com/token, client_id: webhooks, grant_type: client_credentials, auth_method: client_secret_basic, scopes: [hooks.write], extra_params: {audience: https://api.your-app.com}, extra_headers: {}, client_secret: s3cret}, mtls: {identity: "-----BEGIN CERTIFICATE-----\nMIIB…\n-----END CERTIFICATE-----\n", ca: "-----BEGIN CERTIFICATE-----\nMIIB…\n-----END CERTIFICATE-----\n"}}]
     OAuthRequest:
@@ -1038,7 +1038,7 @@ components:
       description: An OAuth2 client.
       required: [token_url, client_id]
       properties:
-        token_url: {type: string, maxLength: 8192, description: "The token server's URL, which passes the address guard"}
+        token_url: {type: string, maxLength: 8192, description: "The token server's URL, which is subject to SSRF protection"}
         client_id: {type: string, maxLength: 1024, description: The client's id}
         grant_type: {type: string, enum: [client_credentials, refresh_token], description: 'How tokens are requested. Default: the first.'}
         auth_method: {type: string, enum: [client_secret_basic, client_secret_post, client_secret_jwt, tls_client_auth], description: 'How the client authenticates itself. Default: the first. The third sends a signed assertion (RFC 7523). The last uses only the client certificate of the mTLS settings (RFC 8705).'}

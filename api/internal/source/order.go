@@ -74,6 +74,8 @@ func (c *consumer) inOrder(ctx context.Context) (int, error) {
 				clear(c.parked) // some are gone
 			}
 			continue
+		// The consumer is shared if another reader acknowledges messages, or if the missing messages have
+		// not returned within two ack waits and a pull.
 		case o.falls > 1, len(c.held) >= maxHeld, time.Since(o.doubtSince) > 2*c.maxAckWait+pullTimeout: // one fall can be a former leader's
 			o.doubtSince, o.sharedUntil = time.Time{}, time.Now().Add(sharedFor)
 			c.log.Info("another reader has messages of a source's consumer, so they are not accepted in order")

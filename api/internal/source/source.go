@@ -50,8 +50,8 @@ func (s *Status) Lag() time.Duration {
 
 const (
 	callTimeout   = 30 * time.Second // of a step at the source
-	countInterval = 2 * time.Second
-	logInterval   = time.Minute // between two lines about the same trouble
+	countInterval = 2 * time.Second  // between two counts of the pending and refused requests
+	logInterval   = time.Minute      // between two lines about the same trouble
 
 	// The waits after a failure, and before the requests that were left are offered again.
 	minRetry, maxRetry = 100 * time.Millisecond, 5 * time.Second

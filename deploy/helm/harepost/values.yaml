@@ -130,9 +130,9 @@ backup:
   keepLast: 3
   keepDays: 7
   keepWeeks: 4
-  # How often the log is shipped; 0 ships none. This value and the next two need an image of 0.4.0 or later.
+  # How often the continuous backup is written; 0 turns it off. This value and the next two need an image of 0.4.0 or later.
   logIntervalSeconds: 5
-  # The shipped log is kept for this many of the newest backups.
+  # The continuous backup is kept for this many of the newest backups.
   keepLogs: 2
   # In a versioned bucket, also delete the versions of what the server deletes.
   deleteVersions: false

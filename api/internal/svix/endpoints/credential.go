@@ -191,7 +191,7 @@ func putCA(c *rest.Call) error {
 	return changeHandling(c, func(e *fanout.Endpoint) (err error) {
 		switch t := e.Credential.TLS; {
 		case t != nil && !t.ByCustomer && text != "" && !e.Credential.MayVouch(c.Party(), e.Target): // t would stay the company's
-			return rest.Invalid("would also verify the sender's token server: ask the sender to change the authority", "body", "cert")
+			return rest.Invalid("would also verify the sender's token server: ask the sender to change the CA", "body", "cert")
 		case t != nil:
 			e.Credential.TLS, err = t.WithCA(text, c.Now)
 		case text == "":

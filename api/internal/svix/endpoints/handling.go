@@ -76,12 +76,12 @@ func handlingRoutes(one string) []rest.Route {
 			Responses:   []string{"Done"},
 		}},
 		{Method: "GET", Path: one + "/ca", Access: rest.ViewBase, Scope: web.Read, Handler: withEndpoint(getCA), Doc: web.Doc{
-			ID: "getEndpointCA", Tag: "Endpoints", Summary: "Get an endpoint's own authorities",
+			ID: "getEndpointCA", Tag: "Endpoints", Summary: "Get an endpoint's own CAs",
 			Description: "They replace the server's for this endpoint.",
-			Out:         web.Out(200, "CA", "The authorities"),
+			Out:         web.Out(200, "CA", "The CAs"),
 		}},
 		{Method: "PUT", Path: one + "/ca", Access: rest.ManageEndpoint, Scope: web.Full, Handler: putCA, Doc: web.Doc{
-			ID: "setEndpointCA", Tag: "Endpoints", Summary: "Set an endpoint's own authorities",
+			ID: "setEndpointCA", Tag: "Endpoints", Summary: "Set an endpoint's own CAs",
 			Description: "Its client certificate stays.",
 			In:          "CA", Responses: []string{"Done"},
 		}},
@@ -97,12 +97,12 @@ func handlingRoutes(one string) []rest.Route {
 		}},
 		{Method: "PUT", Path: one + "/mtls", Access: rest.ManageEndpoint, Scope: web.Full, Handler: putMTLS, Doc: web.Doc{
 			ID: "setEndpointMTLS", Tag: "Endpoints", Summary: "Set an endpoint's certificates",
-			Description: "Replaces the client certificate. The authorities stay if ca is omitted, and an empty ca removes them. The endpoint's URL must use https.",
+			Description: "Replaces the client certificate. The CAs are kept if ca is omitted, and an empty ca removes them. The endpoint's URL must use https.",
 			In:          "MTLSIn", Responses: []string{"Done"},
 		}},
 		{Method: "DELETE", Path: one + "/mtls", Access: rest.ManageEndpoint, Scope: web.Full, Handler: clearing(deleteMTLS), Doc: web.Doc{
 			ID: "deleteEndpointMTLS", Tag: "Endpoints", Summary: "Remove an endpoint's certificates",
-			Description: "Its private key is deleted, and its authorities too.",
+			Description: "Its private key is deleted, and its CAs too.",
 			Responses:   []string{"Done"},
 		}},
 		{Method: "GET", Path: one + "/signature-secret", Access: rest.ViewBase, Scope: web.Read, Handler: withEndpoint(getFormatSecret), Doc: web.Doc{
@@ -127,12 +127,12 @@ func handlingRoutes(one string) []rest.Route {
 		}},
 		{Method: "PUT", Path: one + "/order", Access: rest.ManageEndpoint, Scope: web.Full, Handler: putOrder, Doc: web.Doc{
 			ID: "setEndpointOrder", Tag: "Endpoints", Summary: "Order an endpoint's messages",
-			Description: "Turning the order off releases the messages that wait.",
+			Description: "Turning the order off affects new messages. Messages that already wait are still delivered one at a time.",
 			In:          "OrderIn", Responses: []string{"Done"},
 		}},
 		{Method: "POST", Path: one + "/order/skip", Access: rest.ManageEndpoint, Scope: web.Support, Handler: withEndpoint(skipFirst), Doc: web.Doc{
 			ID: "skipFirstMessage", Tag: "Endpoints", Summary: "Skip the first message of an order",
-			Description: "The message stays failed and can be resent. The next one goes. A message that has not failed needs the scope full.",
+			Description: "The message stays failed and can be replayed. The next message is delivered. A message that has not failed needs the scope full.",
 			Params:      []string{"IdempotencyKey"}, In: "Skip", Responses: []string{"Done", "Conflict"},
 		}},
 	}

@@ -102,7 +102,7 @@ type pollTokenJSON struct {
 	ExpiresAt  rest.Time `json:"expiresAt" schema:"$ref: OptionalTime"` // When it ends
 }
 
-var errBarredToken = &rest.Error{Status: fasthttp.StatusForbidden, Detail: "this key is barred from payloads, and a polling endpoint's token reads them"}
+var errBarredToken = &rest.Error{Status: fasthttp.StatusForbidden, Detail: "this key has no payload access, and a polling endpoint's token reads them"}
 
 func respondWithToken(c *rest.Call, e *fanout.Endpoint) error {
 	id, newest := fanout.EndpointPrefix.Format(e.ID), e.PollTokens[0]

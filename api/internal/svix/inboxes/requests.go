@@ -27,7 +27,7 @@ type requestJSON struct {
 	Message string    `json:"msgId,omitzero" schema:"$ref: MessageID"`                           // The message that a duplicate repeats
 	Key     string    `json:"eventId,omitzero" schema:"$ref: Name"`                              // The provider's id for it; that of a refused request is not verified
 
-	Sample *sampleJSON `json:"request,omitzero"` // The beginning of a refused request; absent if the key is barred from payloads
+	Sample *sampleJSON `json:"request,omitzero"` // The beginning of a refused request; absent if the key has no payload access
 }
 
 type sampleJSON struct {

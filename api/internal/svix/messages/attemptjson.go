@@ -28,7 +28,7 @@ type attemptJSON struct {
 	// How long it took
 	Duration int64 `json:"responseDurationMs" schema:"minimum: 0"`
 	// The first 20,000 bytes of the response, in base64 unless they are UTF-8, or the reason why there was none. It is {}
-	// without content, HIDDEN if the key is barred from payloads or it may repeat the variables of a script that the caller
+	// without content, HIDDEN if the key has no payload access or it may repeat the variables of a script that the caller
 	// cannot read, and EXPUNGED once it is expunged.
 	Response string `json:"response" schema:"maxLength: 26668"`
 	// Its message, if with_msg asks for it

@@ -38,7 +38,7 @@ type messageJSON struct {
 	Timestamp rest.Time `json:"timestamp"`
 	// The Content-Type of its attempts, if transformationsParams has named one
 	ContentType string `json:"contentType,omitzero" schema:"maxLength: 256, examples: [text/xml]"`
-	// The payload. It is {} without content, {"hidden":true} if the key is barred from payloads, {"expired":true} once it is
+	// The payload. It is {} without content, {"hidden":true} if the key has no payload access, {"expired":true} once it is
 	// gone, and {"raw":...} for text that is not a JSON object.
 	Payload jsonenc.Raw `json:"payload" schema:"type: object, additionalProperties: true"`
 	// Present and true for a test event or an example

@@ -52,7 +52,7 @@ func showExactRequest(app *fanout.App, m *fanout.Message) *exactRequestJSON {
 	return v
 }
 
-var errBarred = &rest.Error{Status: fasthttp.StatusForbidden, Detail: "this key is barred from payloads, and the response would have them"}
+var errBarred = &rest.Error{Status: fasthttp.StatusForbidden, Detail: "this key has no payload access, and the response would have them"}
 
 func getRequest(c *rest.Call) error {
 	if c.Caller.NoPayloads {

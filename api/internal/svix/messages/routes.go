@@ -36,7 +36,7 @@ func Routes() []rest.Route {
 			Params: []string{"IdempotencyKey"}, In: "TestEvent", Out: web.Out(202, "Message", "The message"), Responses: []string{"StorageFull"},
 		}},
 		{Method: "POST", Path: message + "/endpoint/{endpoint}/resend", Access: rest.CreateAttempts, Scope: web.Support, Handler: resend, Doc: web.Doc{
-			ID: "resendMessage", Tag: "Messages", Summary: "Resend a message",
+			ID: "resendMessage", Tag: "Messages", Summary: "Replay a message",
 			Description: "Queues one attempt, whatever the endpoint's filters. If it fails, the planned retries stay. A disabled endpoint gets 400 with " +
 				"endpoint_disabled, and a payload that is gone 400 with missing_payload.",
 			Params: []string{"IdempotencyKey"}, Out: web.Out(202, "Empty", "The attempt is queued."), Responses: []string{"StorageFull"},

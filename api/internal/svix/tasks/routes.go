@@ -16,7 +16,7 @@ func Routes() []rest.Route {
 	)
 	return []rest.Route{
 		{Method: "POST", Path: endpoint + "/recover", Access: rest.CreateAttempts, Scope: web.Support, Handler: recoverFailed, Flags: rest.DryRun, Doc: web.Doc{
-			ID: "recoverMessages", Tag: "Tasks", Summary: "Resend failed messages",
+			ID: "recoverMessages", Tag: "Tasks", Summary: "Replay failed messages",
 			Description: "Selects the messages that have a failed attempt in the period and have never arrived at the endpoint. The period may be 14 days " +
 				"long. A disabled endpoint gets 400 with endpoint_disabled.",
 			Params: []string{"DryRun", "DryRunIterator", "IdempotencyKey"}, In: "Period",
@@ -30,7 +30,7 @@ func Routes() []rest.Route {
 			Out: web.Out(200, "DryRun", "The count of a dry run").Or(202, "Task", "The task"), Responses: []string{"StorageFull"},
 		}},
 		{Method: "POST", Path: endpoint + "/bulk-replay", Access: rest.CreateAttempts, Scope: web.Support, Handler: bulkReplay, Flags: rest.DryRun, Doc: web.Doc{
-			ID: "replayMessages", Tag: "Tasks", Summary: "Resend messages",
+			ID: "replayMessages", Tag: "Tasks", Summary: "Replay messages",
 			Description: "Selects the messages of the period that have an attempt at the endpoint. A disabled endpoint gets 400 with endpoint_disabled, and " +
 				"since after until 400 with invalid_range.",
 			Params: []string{"DryRun", "DryRunIterator", "IdempotencyKey"}, In: "BulkReplay",

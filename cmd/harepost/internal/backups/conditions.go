@@ -59,7 +59,7 @@ func (s *Scheduler) ReportConditions(survey *condition.Survey) error {
 		if p.parts.err != nil {
 			cause = p.parts.err.Error()
 		} else if p.lacksBase() {
-			cause = "the shipped log has a gap, and waits for a full backup"
+			cause = "the continuous backup has a gap, and waits for a full backup"
 		}
 		add(condition.LogBehind, "", since, "", "The backup target lacks the data since %s: %.500s.", since.Format(time.RFC3339), cause)
 	}
@@ -75,11 +75,11 @@ func (s *Scheduler) ReportConditions(survey *condition.Survey) error {
 	if p.otherActive != "" {
 		add(condition.TwoServersActive, "", time.Time{}, condition.Command("lineages list", target),
 			"Another active server has a copy of this data, so both may deliver the same webhooks, run the same schedules and read the same sources. "+
-				"It writes its backups to the lineage %s, and this server to %s.", p.otherActive, idOf(s.Lineages.Current().ID))
+				"It writes its backups to the timeline %s, and this server to %s.", p.otherActive, idOf(s.Lineages.Current().ID))
 	}
 	if l := s.Lineages.Current(); l.IsSplit && survey.Now.Sub(l.BeganAt) < noticeTime {
 		add(condition.LineageSplit, l.ID, l.BeganAt, condition.Command("lineages list", target),
-			"The server has left the lineage %s of its backups for a new one: %s.", idOf(l.Parent), l.Detail)
+			"The server has left the backup timeline %s for a new one: %s.", idOf(l.Parent), l.Detail)
 	}
 	if lost.backup != "" && p.known != nil && survey.Now.Sub(lost.at) < noticeTime {
 		add(condition.BackupsVanished, "", lost.at, "", "The backup %s has vanished from the target, and the server replaces it.", s.Target.Locate(lost.backup))
@@ -89,7 +89,7 @@ func (s *Scheduler) ReportConditions(survey *condition.Survey) error {
 			continue
 		}
 		add(condition.LineageOutlived, o.ID, time.Time{}, condition.Command("lineages delete", target, o.ID),
-			"The lineage %s has outlived the retention, but no server deletes it. It has %s, and was last written at %s.",
+			"The backup timeline %s has outlived the retention, but no server deletes it. It has %s, and was last written at %s.",
 			o.ID, phrase.Plural(o.Backups, "backup", "backups"), o.LastWrite.Format(time.RFC3339))
 	}
 	if p.retained != "" {

@@ -61,7 +61,7 @@ func Find(ctx context.Context, text string, want Want) (_ *Choice, err error) {
 		return nil, err
 	}
 	if named != "" && want.Lineage != "" && named != want.Lineage {
-		return nil, exit.Usagef("the location names the lineage %s, but --lineage names %.40q: give only one", named, want.Lineage)
+		return nil, exit.Usagef("the location names the backup timeline %s, but --lineage names %.40q: give only one", named, want.Lineage)
 	}
 	head, err := s.choose(t, cmp.Or(want.Lineage, named))
 	if err != nil {
@@ -115,7 +115,7 @@ func (s *store) choose(t Target, id string) (*history, error) {
 		if h := s.find(id); h != nil && h.hasData() {
 			return h, nil
 		}
-		problem = fmt.Sprintf("%s has no data of the lineage %.40q", t.Locate(s.folder), id)
+		problem = fmt.Sprintf("%s has no data of the backup timeline %.40q", t.Locate(s.folder), id)
 		choices = slices.DeleteFunc(slices.Clone(s.lineages), func(h *history) bool { return !h.hasData() })
 	}
 	var lines strings.Builder
@@ -163,7 +163,7 @@ func (s *store) chooseBackup(ctx context.Context, t Target, head *history, befor
 	if unchecked != nil {
 		return unchecked, nil
 	}
-	problem := fmt.Sprintf("the lineage %s in %s has no backup", head.id, t.Locate(s.folder))
+	problem := fmt.Sprintf("the backup timeline %s in %s has no backup", head.id, t.Locate(s.folder))
 	if !before.IsZero() {
 		all := s.backups()
 		problem += fmt.Sprintf(" from before %s; the store's oldest is of %s", before.UTC().Format(time.RFC3339), all[len(all)-1].time.Format(time.RFC3339))

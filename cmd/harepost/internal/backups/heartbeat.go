@@ -194,7 +194,7 @@ func (w *writer) watchIfDue(ctx context.Context) error {
 		}
 		w.strangers[b.lineage] = true
 		if d.IsSplit && d.Parent == w.lineage.ID {
-			w.split(ctx, "another server with a copy of this data has left it for the lineage "+b.lineage)
+			w.split(ctx, "another server with a copy of this data has left it for the backup timeline "+b.lineage)
 		}
 	}
 	var old []string

@@ -97,7 +97,7 @@ func TestCopyBesideItsOriginalIsHeldAndThenWritesOnlyItsOwnLineage(t *testing.T)
 		original.expect(threeBackups)
 		pass(2 * time.Minute)
 		original.expectCondition(condition.TwoServersActive, drill.Current().ID)
-		drill.expectCondition(condition.TwoServersActive, "lineage first")
+		drill.expectCondition(condition.TwoServersActive, "timeline first")
 		original.expectFork(firstID, drill.Current().ID)
 
 		original.stop() // the copy does not hold the original's replacement
@@ -166,7 +166,7 @@ func TestSecondWriterWithoutHeartbeatsStopsDeletionsInAMixedCluster(t *testing.T
 		s.passDays(1)
 		s.expect(threeBackups + " 27-03-03? 27-03-04")
 		s.expectMetrics("harepost_backup_deletion_blocked 1")
-		s.expectCondition(condition.BackupFailing, "no new lineage can begin")
+		s.expectCondition(condition.BackupFailing, "no new backup timeline can begin")
 		s.locked(func() { s.isMixed = false })
 		s.passDays(1)
 		s.expect("27-03-05")

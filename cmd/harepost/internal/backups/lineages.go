@@ -85,18 +85,18 @@ func (s *Store) CheckDeletable(id string) (Summary, error) {
 	all := s.Lineages()
 	i := slices.IndexFunc(all, func(l Summary) bool { return l.ID == id })
 	if i < 0 {
-		return Summary{}, exit.Usagef("%s has no lineage %.40q: `harepost lineages list` shows them", s.target.Locate(s.store.folder), id)
+		return Summary{}, exit.Usagef("%s has no backup timeline %.40q: `harepost lineages list` shows them", s.target.Locate(s.store.folder), id)
 	}
 	hasOtherBackup := false
 	for _, h := range s.store.lineages {
 		hasBackup := len(h.series.checked()) > 0
 		hasOtherBackup = hasOtherBackup || h.id != id && hasBackup
 		if h.ID != "" && idOf(h.Parent) == id && h.hasData() && !hasBackup {
-			return all[i], fmt.Errorf("the lineage %s has no backup of its own yet, and needs those of %s: try again later, or delete that one first", h.id, id)
+			return all[i], fmt.Errorf("the backup timeline %s has no backup of its own yet, and needs those of %s: try again later, or delete that one first", h.id, id)
 		}
 	}
 	if !hasOtherBackup {
-		return all[i], fmt.Errorf("the lineage %s has the store's only backups: to give them up, delete the store's folder yourself", id)
+		return all[i], fmt.Errorf("the backup timeline %s has the store's only backups: to give them up, delete the store's folder yourself", id)
 	}
 	return all[i], nil
 }
@@ -116,7 +116,7 @@ func (s *Store) Delete(ctx context.Context, id string, versions bool) (advice st
 		if _, isAlive, err := awaitBeat(timed, t, s.store.folder, func(b beat) bool { return b.lineage == id }); err != nil {
 			return "", err
 		} else if isAlive {
-			return "", fmt.Errorf("a server still writes the lineage %s, so nothing was deleted: stop it first", id)
+			return "", fmt.Errorf("a server still writes the backup timeline %s, so nothing was deleted: stop it first", id)
 		}
 	}
 	logs := path.Join(h.series.folder, logFolder)

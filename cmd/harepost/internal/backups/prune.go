@@ -48,7 +48,7 @@ func (w *writer) prune(ctx context.Context) error {
 		return nil
 	}
 	if reason := w.clockDoubt(checked); reason != "" {
-		w.Logger.Warn("no old backup is deleted this time, because the clock may have leapt", "reason", reason)
+		w.Logger.Warn("no old backup is deleted this time, because the clock may have jumped", "reason", reason)
 		return nil
 	}
 	marks, withLog := s.orphans, w.Keep.withLog(checked, w.Schedule)
@@ -136,7 +136,7 @@ const maxLateness = 24 * time.Hour
 // clockDoubt returns why the date of the newest backup may be wrong, or "".
 func (w *writer) clockDoubt(checked []entry) string {
 	if leap := w.Source.ClockLeap(); leap != 0 {
-		return "the system clock has leapt by " + terminal.ShortDuration(leap.Abs())
+		return "the system clock has jumped by " + terminal.ShortDuration(leap.Abs())
 	}
 	if len(checked) < 2 {
 		return ""

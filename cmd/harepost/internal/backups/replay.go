@@ -268,7 +268,7 @@ func (l *Log) retreat() {
 		if i > 0 {
 			l.Until = maxTime(l.Until, l.parts[i-1].earlyAt)
 		}
-		l.Gap = cmp.Or(l.Gap, "the next entries have content that was erased before it was shipped, so the log cannot end among them")
+		l.Gap = cmp.Or(l.Gap, "the next entries have content that was erased before it was backed up, so the log cannot end among them")
 	}
 }
 

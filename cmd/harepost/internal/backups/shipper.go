@@ -62,7 +62,7 @@ func (w *writer) keepShipping(ctx context.Context) {
 				if err == nil && p.parts.err != nil {
 					p.retryAt = time.Time{} // the target works again, so retry a failed backup immediately
 				}
-				p.parts.note(err, w.Logger, "ship the log to the backup target")
+				p.parts.note(err, w.Logger, "write the continuous backup")
 			})
 		}
 	})
@@ -96,7 +96,7 @@ func (w *writer) shipPart(ctx context.Context) (hasMore bool, _ error) {
 	if errors.Is(err, lineage.ErrGone) {
 		end := w.Feed.Committed()
 		if !s.isNew {
-			w.Logger.Warn("the log has dropped entries that were not shipped, so shipping begins anew with a full backup", "shipped_index", s.tip.index, "index", end)
+			w.Logger.Warn("the log has dropped entries that were not backed up, so the continuous backup starts again with a full backup", "shipped_index", s.tip.index, "index", end)
 		}
 		hasMore = end > s.tip.index
 		s.tip, s.isNew = point{end, w.Feed.Sum(end)}, true

@@ -220,7 +220,7 @@ func (s *Scheduler) finishCheck(ctx context.Context, result lineage.Mode, detail
 	if l := s.Lineages.Current(); l.Mode == lineage.Active {
 		s.Logger.Info("the server is active")
 	} else {
-		s.Logger.Error("this server is held as a copy, and sends nothing; harepost status says what to do", "reason", l.Reason(), "detail", l.Detail)
+		s.Logger.Error("this server is a restored copy that does not deliver; harepost status says what to do", "reason", l.Reason(), "detail", l.Detail)
 	}
 	return nil
 }

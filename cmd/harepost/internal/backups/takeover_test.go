@@ -72,7 +72,7 @@ func TestReplacedServerThatIsActivatedReportsTheOtherAndStartsAgain(t *testing.T
 		_, _ = back.Activate(t.Context())
 		pass(80 * time.Second)
 		back.expectCondition(condition.TwoServersActive, successor.Current().ID)
-		successor.expectCondition(condition.TwoServersActive, "lineage first")
+		successor.expectCondition(condition.TwoServersActive, "timeline first")
 
 		back.stop()
 		back, modes := back.restart()

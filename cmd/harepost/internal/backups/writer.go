@@ -95,7 +95,7 @@ func (s *Scheduler) write(server context.Context, l lineage.Lineage) {
 		last, cancel := context.WithTimeout(context.WithoutCancel(ctx), lastTimeout)
 		defer cancel()
 		if err := w.ship(last); err != nil {
-			s.Logger.Warn("the end of the log was not shipped; the next start does that", "error", err)
+			s.Logger.Warn("the continuous backup lacks the last changes; the next start adds them", "error", err)
 		}
 	}
 	backingUp.Wait()
@@ -192,12 +192,14 @@ func (w *writer) isForeign(p point) bool {
 func (w *writer) split(ctx context.Context, reason string) {
 	w.update(func(p *progress) { p.contested = errors.New(reason + ", so nothing is deleted") })
 	if err := w.Lineages.Split(ctx, w.lineage.ID, reason); err != nil {
-		w.update(func(p *progress) { p.contested = fmt.Errorf("%w, and no new lineage can begin: %w", p.contested, err) })
+		w.update(func(p *progress) {
+			p.contested = fmt.Errorf("%w, and no new backup timeline can begin: %w", p.contested, err)
+		})
 		return
 	}
 	w.stop()
 	if !w.hasSplit.Swap(true) {
-		w.Logger.Warn("this server has moved to a new lineage of backups, and leaves the former one as it is",
+		w.Logger.Warn("this server has moved to a new backup timeline, and leaves the former one as it is",
 			"reason", reason, "lineage", w.Lineages.Current().ID, "former", w.lineageID())
 	}
 }

@@ -23,7 +23,7 @@ import (
 type KeysCmd struct {
 	Create keysCreateCmd `cmd:"" help:"Create another API key for the account. It is shown once."`
 	List   keysListCmd   `cmd:"" help:"List the account's keys, without their secret part."`
-	Revoke keysRevokeCmd `cmd:"" help:"Revoke an API key, and show what is left of its work."`
+	Revoke keysRevokeCmd `cmd:"" help:"Revoke an API key, and show what it created that is still active."`
 }
 
 var keysRoute = remote.At("/v1/keys")
@@ -32,7 +32,7 @@ var keysRoute = remote.At("/v1/keys")
 type keyFlags struct {
 	Name       string           `name:"name" placeholder:"TEXT" help:"Who or what uses it. The name appears in lists and in the audit trail."`
 	Expires    flagvalue.Moment `name:"expires" placeholder:"WHEN" help:"When it stops working: a duration such as 90d, a date, or an RFC 3339 time. Default: never."`
-	NoPayloads bool             `name:"no-payloads" help:"Bar it from payloads and from receivers' responses."`
+	NoPayloads bool             `name:"no-payloads" help:"Deny the key access to payloads and to receivers' responses."`
 }
 
 func (f keyFlags) options(scope string) (client.KeyOptions, error) {

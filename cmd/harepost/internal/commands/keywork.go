@@ -62,16 +62,16 @@ func printKeyWork(sh *terminal.Shell, api *remote.Session, id, accountFlag strin
 	cancel, dead, purge := "deliveries cancel"+filter, "dead-letters list"+filter, "dead-letters purge"+filter
 	switch {
 	case errors.Is(err, client.ErrUnauthorized):
-		commands("Its work continues. With another key, list it and cancel what you do not want", schedules, deliveries, cancel, dead, purge, queues)
+		commands("What the key created stays active. With another key, list it and cancel what you do not want", schedules, deliveries, cancel, dead, purge, queues)
 	case err != nil:
-		view.Warn(sh, "its work could not be counted: "+err.Error())
-		commands("Its work continues. List it, and cancel what you do not want", schedules, deliveries, cancel, dead, purge, queues)
+		view.Warn(sh, "what the key created could not be counted: "+err.Error())
+		commands("What the key created stays active. List it, and cancel what you do not want", schedules, deliveries, cancel, dead, purge, queues)
 	case len(w.warnings) > 0:
-		view.Warn(sh, "its work continues, but cannot be listed: "+w.warnings[0])
+		view.Warn(sh, "what the key created stays active, but cannot be listed: "+w.warnings[0])
 	case len(w.schedules)+len(w.queues) == 0 && w.pending+w.dead == 0:
 		fmt.Fprintln(sh.Err, "No schedule, pending delivery, dead letter or queue names it.")
 	default:
-		fmt.Fprintln(sh.Err, "Its work continues. If you do not want that, list and end it in this order.")
+		fmt.Fprintln(sh.Err, "What the key created stays active. If you do not want that, list and end it in this order.")
 		if n := int64(len(w.schedules)); n > 0 {
 			commands(terminal.Plural(n, "schedule", "schedules"), append([]string{schedules}, deletions("schedules", "ID", w.schedules)...)...)
 		}

@@ -164,7 +164,7 @@ func (c *sourcesPurgeCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	if err != nil {
 		return err
 	}
-	if err := sh.Confirm(c.Yes, fmt.Sprintf("This would delete %s of %s for good.", terminal.Plural(s.Refused, "refused request", "refused requests"), s.Name)); err != nil {
+	if err := sh.Confirm(c.Yes, fmt.Sprintf("This would permanently delete %s of %s.", terminal.Plural(s.Refused, "refused request", "refused requests"), s.Name)); err != nil {
 		return err
 	}
 	return view.Of(func(sh *terminal.Shell, result struct{ Count int64 }) {

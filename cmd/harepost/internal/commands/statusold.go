@@ -42,7 +42,7 @@ func (s *survey) readOldStats(stats *oldStats) {
 func (s *survey) readOldMetrics(page string) {
 	for _, m := range oldErrorSeries.FindAllStringSubmatch(page, -1) {
 		if m[1] == "clock_leap_seconds" {
-			s.addOldError(condition.ClockLeapt, "The server's clock has leapt.")
+			s.addOldError(condition.ClockLeapt, "The server's clock has jumped.")
 		} else {
 			s.addOldError(condition.StateDamaged, "The server has met damaged files.")
 		}

@@ -68,7 +68,7 @@ func (b *statusBackups) facts(now time.Time) []string {
 		next = "one is running"
 	}
 	if b.Log != nil {
-		return []string{last, place, next, "log shipped " + terminal.MomentText(&b.Log.WholeUntil, now)}
+		return []string{last, place, next, "continuous backup " + terminal.MomentText(&b.Log.WholeUntil, now)}
 	}
 	return []string{last, place, next}
 }

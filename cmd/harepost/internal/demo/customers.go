@@ -98,7 +98,7 @@ func (c *customerServers) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch path := r.URL.Path; {
 	case path == pathRepair:
 		c.repaired.Store(true)
-		fmt.Fprintln(w, "The server is up. Now recover the endpoint's messages.")
+		fmt.Fprintln(w, "The server is up. Now replay the endpoint's messages.")
 	case path == pathDown && !c.repaired.Load():
 		respondWith(http.StatusServiceUnavailable, "no backend is available")(w, r)
 	case path == pathLedger && event.Order == lostOrder && !c.hasRefused.Swap(true):

@@ -369,7 +369,7 @@ func (r *relay) finish(a *Attempt) {
 	}
 	r.failed++
 	if r.cmd.Replay == "" {
-		r.note("Skipped %s after %d attempts. To send it again: %s", a.MessageID, a.Number, r.cmd.replayCommand(a.MessageID))
+		r.note("Skipped %s after %d attempts. To replay it: %s", a.MessageID, a.Number, r.cmd.replayCommand(a.MessageID))
 	}
 	if r.failed == 1 && (a.Status == http.StatusBadRequest || a.Status == http.StatusUnauthorized) {
 		r.note("If the handler refuses the signature, let it verify with %s", r.shownSecret)

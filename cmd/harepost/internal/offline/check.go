@@ -22,9 +22,9 @@ import (
 
 // CheckCmd implements "harepost check".
 type CheckCmd struct {
-	Path    string `arg:"" optional:"" help:"Backup file or data directory. A directory or s3://BUCKET/PREFIX of scheduled backups stands for the newest, with its shipped log."`
+	Path    string `arg:"" optional:"" help:"Backup file or data directory. A directory or s3://BUCKET/PREFIX of scheduled backups stands for the newest, with its continuous backup."`
 	DataDir string `name:"data-dir" env:"HAREPOST_DATA_DIR" placeholder:"DIR" help:"Data directory to check if no path is given."`
-	Lineage string `name:"lineage" placeholder:"ID" help:"The lineage of scheduled backups to check, if their history has a fork."`
+	Lineage string `name:"lineage" placeholder:"ID" help:"The backup timeline to check, if their history has a fork."`
 	JSON    bool   `name:"json" env:"HAREPOST_JSON" help:"Print JSON."`
 }
 

@@ -110,7 +110,7 @@ func (r BackupReport) print(sh *terminal.Shell) {
 	if to := r.Shipped; to != nil {
 		to.print(sh, &r.Manifest)
 		if to.Gap != "" {
-			fmt.Fprintf(sh.Out, "\n%s: %s\nThe backup is sound, but a restore has the data only up to %s. If the server runs, `harepost backup --now` mends that.\n",
+			fmt.Fprintf(sh.Out, "\n%s: %s\nThe backup is valid, but a restore has the data only up to %s. If the server runs, `harepost backup --now` fixes that.\n",
 				p.Red("damaged"), terminal.Printable(to.Gap), to.Until.Format(millisLayout))
 			return
 		}

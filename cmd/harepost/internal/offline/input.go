@@ -25,7 +25,7 @@ type input struct {
 
 // errNeedsTarget is the error of a choice among the data of a single backup.
 func errNeedsTarget(text string) error {
-	return exit.Usagef("--at and --lineage need the server's --backup-to, which has the shipped log, but %s is a single backup", text)
+	return exit.Usagef("--at and --lineage need the server's --backup-to, which has the continuous backup, but %s is a single backup", text)
 }
 
 // openInput opens a file, or the backup that a directory or a bucket's URL leads to.
@@ -90,7 +90,7 @@ func (in *input) warnOfOmittedLog(sh *terminal.Shell, m backup.Manifest, dir str
 		return
 	}
 	if folder, until := backups.LogAfter(sh.Ctx, in.name, m); folder != "" {
-		fmt.Fprintf(sh.Err, "%s only the named backup was restored, without the shipped log that continues it up to %s. For that data too, run:\n  harepost restore --replace %s %s\n",
+		fmt.Fprintf(sh.Err, "%s only the named backup was restored, without the continuous backup that extends it up to %s. For that data too, run:\n  harepost restore --replace %s %s\n",
 			terminal.PainterFor(sh.Err).Yellow("Warning:"), until.Format(time.RFC3339), terminal.Word(folder), terminal.Word(dir))
 	}
 }
@@ -108,7 +108,7 @@ func (in *input) fallBack(sh *terminal.Shell, damage error) bool {
 	if err != nil {
 		return false
 	}
-	fmt.Fprintf(sh.Err, "%s\nReading %s, whose shipped log leads as far\n", terminal.Printable(damage.Error()), terminal.Printable(older.Location))
+	fmt.Fprintf(sh.Err, "%s\nReading %s, whose continuous backup reaches as far\n", terminal.Printable(damage.Error()), terminal.Printable(older.Location))
 	_ = in.ReadCloser.Close() // it was only read
 	in.ReadCloser, in.name, in.choice, in.size = r, older.Location, older, older.Bytes()
 	return true

@@ -10,8 +10,8 @@ import (
 
 // LineagesCmd implements "harepost lineages".
 type LineagesCmd struct {
-	List   lineagesListCmd   `cmd:"" help:"List the lineages of a store's backups."`
-	Delete lineagesDeleteCmd `cmd:"" help:"Delete a lineage with its backups and its shipped log."`
+	List   lineagesListCmd   `cmd:"" help:"List the timelines of a store's backups."`
+	Delete lineagesDeleteCmd `cmd:"" help:"Delete a timeline with its full backups and its continuous backup."`
 }
 
 // Help returns the text that kong shows below the usage line.
@@ -49,7 +49,7 @@ func (c *lineagesListCmd) Run(sh *terminal.Shell) error {
 
 type lineagesDeleteCmd struct {
 	lineagesFlags  `embed:""`
-	ID             string `arg:"" name:"lineage" help:"The lineage, as status or \"lineages list\" names it."`
+	ID             string `arg:"" name:"lineage" help:"The timeline, as status or \"lineages list\" names it."`
 	DeleteVersions bool   `name:"delete-versions" help:"In a versioned bucket, also delete the versions."`
 	Yes            bool   `name:"yes" short:"y" help:"Skip the confirmation prompt. Required when not on a terminal."`
 }
@@ -70,7 +70,7 @@ func (c *lineagesDeleteCmd) Run(sh *terminal.Shell) error {
 	if err != nil {
 		return err
 	}
-	content := fmt.Sprintf("the lineage %s with %s and %s in all", l.ID, terminal.Plural(l.Backups, "backup", "backups"), terminal.BytesText(l.Bytes))
+	content := fmt.Sprintf("the backup timeline %s with %s and %s in all", l.ID, terminal.Plural(l.Backups, "backup", "backups"), terminal.BytesText(l.Bytes))
 	if err := sh.Confirm(c.Yes, fmt.Sprintf("This would delete %s, last written %s.", content, l.LastWrite.Format(time.RFC3339))); err != nil {
 		return err
 	}

@@ -22,12 +22,12 @@ import (
 
 // RestoreCmd implements "harepost restore".
 type RestoreCmd struct {
-	File    string           `arg:"" help:"Backup file, or - for standard input. A directory or s3://BUCKET/PREFIX of scheduled backups stands for the newest, with the log that was shipped after it."`
+	File    string           `arg:"" help:"Backup file, or - for standard input. A directory or s3://BUCKET/PREFIX of scheduled backups stands for the newest, with its continuous backup."`
 	Dir     string           `arg:"" help:"Data directory to create. If it exists, it must be empty except for lost+found, unless --replace is set."`
 	Replace bool             `name:"replace" help:"Restore into a directory that has data. The old data is kept in DIR/replaced-TIME, so the disk needs room for both."`
 	Copy    bool             `name:"copy" help:"Make a copy that can be read and searched, but sends nothing until it is activated."`
 	At      flagvalue.Moment `name:"at" placeholder:"TIME" help:"Restore the data as it was just before this time: 2026-06-10T14:30:00Z, or 90m for 90 minutes ago."`
-	Lineage string           `name:"lineage" placeholder:"ID" help:"The lineage to follow, if the history has a fork."`
+	Lineage string           `name:"lineage" placeholder:"ID" help:"The backup timeline to follow, if the history has a fork."`
 	JSON    bool             `name:"json" env:"HAREPOST_JSON" help:"Print JSON."`
 }
 

@@ -56,7 +56,7 @@ func (r *RestoreReport) print(sh *terminal.Shell, dir string) {
 // print says how far the shipped log has led, if anywhere.
 func (r *reach) print(sh *terminal.Shell, m *backup.Manifest) {
 	if r.Index > m.Index || r.Until.After(m.CreatedAt) {
-		fmt.Fprintf(sh.Out, "With the shipped log, the data reaches up to %s, log index %d.\n", r.Until.Format(millisLayout), r.Index)
+		fmt.Fprintf(sh.Out, "With the continuous backup, the data reaches up to %s, log index %d.\n", r.Until.Format(millisLayout), r.Index)
 	}
 }
 

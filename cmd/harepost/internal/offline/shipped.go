@@ -46,7 +46,7 @@ func (in *input) fetchLog(ctx context.Context, m backup.Manifest, dir string) (*
 	if !in.hasLog() {
 		return nil, reach{Index: m.Index, Until: m.CreatedAt}, nil
 	}
-	bar := in.newProgress("Reading the shipped log, in parts")
+	bar := in.newProgress("Reading the continuous backup, in parts")
 	l, err := in.choice.FetchLog(ctx, m, dir, bar.show)
 	bar.End()
 	if err != nil {
@@ -115,7 +115,7 @@ func (r restoration) rewrite(ctx context.Context, log *backups.Log, last uint64,
 			isDone = true
 		case <-tick:
 			if err := st.NoSpace(); err != nil { // Pebble would wait for space; it ends with the process
-				return lineage.Lineage{}, fmt.Errorf("replay the shipped log: %w", err)
+				return lineage.Lineage{}, fmt.Errorf("apply the continuous backup: %w", err)
 			}
 		}
 	}
@@ -126,7 +126,7 @@ func (r restoration) rewrite(ctx context.Context, log *backups.Log, last uint64,
 	if err := wal.CreateAt(osfile.FS, r.part(datadir.WAL), next); err != nil {
 		return lineage.Lineage{}, err
 	}
-	return r.verify(ctx, "the backup with its shipped log")
+	return r.verify(ctx, "the backup with its continuous backup")
 }
 
 func (r restoration) apply(ctx context.Context, st *state.State, log *backups.Log, last uint64, asCopy bool, progress func(uint64)) error {

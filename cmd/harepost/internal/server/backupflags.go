@@ -19,8 +19,8 @@ type backupFlags struct {
 	BackupKeepDays  int    `name:"backup-keep-days" default:"7" help:"Also keep the newest backup of each of this many days."`
 	BackupKeepWeeks int    `name:"backup-keep-weeks" default:"4" help:"Also keep the newest backup of each of this many weeks."`
 
-	BackupLogInterval    time.Duration `name:"backup-log-interval" default:"5s" help:"Ship the new part of the log to --backup-to this often, from 1s to 1h. 0 ships none."`
-	BackupKeepLogs       int           `name:"backup-keep-logs" default:"2" help:"Keep the shipped log of this many of the newest scheduled backups, at least 1."`
+	BackupLogInterval    time.Duration `name:"backup-log-interval" default:"5s" help:"How often the continuous backup writes new changes to --backup-to, from 1s to 1h. 0 turns it off."`
+	BackupKeepLogs       int           `name:"backup-keep-logs" default:"2" help:"Keep the continuous backup of this many of the newest scheduled backups, at least 1."`
 	BackupDeleteVersions bool          `name:"backup-delete-versions" help:"In a versioned bucket, also delete the versions of what the server deletes."`
 }
 
@@ -39,7 +39,7 @@ func (c *Cmd) backupOptions() (o backups.Options, err error) {
 		}
 	}
 	if o.LogInterval = c.BackupLogInterval; o.LogInterval != 0 && (o.LogInterval < time.Second || o.LogInterval > time.Hour) {
-		return o, fmt.Errorf("--backup-log-interval must be from 1s to 1h, or 0 to ship no log, not %s", o.LogInterval)
+		return o, fmt.Errorf("--backup-log-interval must be from 1s to 1h, or 0 to turn the continuous backup off, not %s", o.LogInterval)
 	}
 	if o.Schedule, err = cron.Parse(c.BackupSchedule, ""); err == nil && o.Schedule.Next(time.Now()).IsZero() {
 		err = o.Schedule.NoTimesError()

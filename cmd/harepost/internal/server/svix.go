@@ -19,7 +19,7 @@ type svixFlags struct {
 	SvixJWTAlgorithm  string        `name:"svix-jwt-algorithm" default:"HS256" enum:"HS256,HS384,HS512,RS256,RS384,RS512,EdDSA" help:"Algorithm of those tokens: HS256, HS384, HS512, RS256, RS384, RS512 or EdDSA."`
 	SvixRetrySchedule string        `name:"svix-retry-schedule" default:"5s,5m,30m,2h,5h,10h,10h" help:"Up to 24 delays between the attempts of a message, or none for a single attempt."`
 	SvixTimeout       time.Duration `name:"svix-timeout" default:"30s" help:"Time limit for one attempt of a message, at most 5m."`
-	SvixDisableAfter  time.Duration `name:"svix-disable-after" default:"120h" help:"Disable an endpoint whose messages have used up their attempts for this long, without a success. 0s means never."`
+	SvixDisableAfter  time.Duration `name:"svix-disable-after" default:"120h" help:"Disable an endpoint whose attempts have failed for this long, without a success. 0s means never."`
 	SvixSignature     string        `name:"svix-signature" default:"hmac" enum:"hmac,ed25519" help:"Kind of the secrets that are generated for endpoints: hmac or ed25519."`
 	SvixHTTPSOnly     bool          `name:"svix-https-only" help:"Refuse http URLs for endpoints, even for trusted accounts."`
 	RetainMessages    time.Duration `name:"retention-messages" aliases:"retain-messages" default:"2160h" help:"How long to keep messages and their attempts."`

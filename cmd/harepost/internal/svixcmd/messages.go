@@ -223,7 +223,7 @@ type messagesExpungeCmd struct {
 
 // Run expunges the payload after the user has confirmed it.
 func (c *messagesExpungeCmd) Run(sh *terminal.Shell, api *remote.Session) error {
-	if err := c.confirm(sh, "This would delete the payload of %s, so that it cannot be retried or resent.", c.Message); err != nil {
+	if err := c.confirm(sh, "This would delete the payload of %s, so that it cannot be retried or replayed.", c.Message); err != nil {
 		return err
 	}
 	return view.Line("the payload of %s is expunged", c.Message).Show(sh, api, http.MethodDelete, c.messageRoute().Sub("/content"), nil)
@@ -241,7 +241,7 @@ func (c *messagesExpungeAllCmd) Help() string {
 
 // Run starts the job after the user has confirmed it.
 func (c *messagesExpungeAllCmd) Run(sh *terminal.Shell, api *remote.Session) error {
-	if err := c.confirm(sh, "This would delete the payloads and responses of all messages of %s, so that none can be retried or resent.", c.App); err != nil {
+	if err := c.confirm(sh, "This would delete the payloads and responses of all messages of %s, so that none can be retried or replayed.", c.App); err != nil {
 		return err
 	}
 	return view.Of(func(sh *terminal.Shell, t task) {

@@ -57,7 +57,7 @@ func printOrder(sh *terminal.Shell, e endpointArgs, o order) {
 	}
 	terminal.PrintField(sh, "waiting", waiting)
 	if first.State != "pending" {
-		terminal.PrintField(sh, "send again", e.command("messages resend", e.App, first.MsgID, e.Endpoint))
+		terminal.PrintField(sh, "replay", e.command("messages resend", e.App, first.MsgID, e.Endpoint))
 		terminal.PrintField(sh, "give it up", e.command("endpoints order skip", e.App, e.Endpoint, "--message", first.MsgID))
 	}
 }

@@ -170,7 +170,7 @@ func (m messageArgs) printFailure(sh *terminal.Shell, api *remote.Session, e *pr
 	terminal.PrintField(sh, "last error", cause)
 	m.printAdvice(sh, a.Error, e.ID, a.MessageID)
 	terminal.PrintField(sh, "details", m.command("messages attempts", m.App, m.Message)+" --details")
-	terminal.PrintField(sh, "send again", m.command("messages resend", m.App, m.Message, e.name()))
+	terminal.PrintField(sh, "replay", m.command("messages resend", m.App, m.Message, e.name()))
 	return nil
 }
 

@@ -176,7 +176,7 @@ func (m *mover) undrained(ctx context.Context, id string, flow *client.Destinati
 		p.Detail, p.Action = p.Detail+", which is paused", "run `harepost destinations resume "+flowOf(id)+"` there; then "+again
 	case order.First != nil && order.First.State == "failed":
 		p.Detail += ", and " + order.First.MsgID + " has failed and blocks the order"
-		p.Action = "on the old server, resend it or run " + s.command("order skip", "--message "+order.First.MsgID) + "; then " + again
+		p.Action = "on the old server, replay it or run " + s.command("order skip", "--message "+order.First.MsgID) + "; then " + again
 	}
 	return p, nil
 }

@@ -100,7 +100,7 @@ func TestCustomersAuthorityDoesNotVerifyTheCompanysTokenServer(t *testing.T) {
 	customer := ep.As(app.CustomerToken())
 	setClient(ep, tokens)
 	setCertificate(customer, ca, url, tokens)
-	wantWarning(app.Send("a").AwaitAttempts(1).Only().Has(`{"cause":"oauth_failure"}`), "do not trust a customer's authority")
+	wantWarning(app.Send("a").AwaitAttempts(1).Only().Has(`{"cause":"oauth_failure"}`), "do not trust a customer's CA")
 
 	setCertificate(ep, ca, url, tokens)
 	setClient(ep, tokens) // ends the pause after a failure

@@ -39,7 +39,7 @@ groups:
         keep_firing_for: 5m
         labels: {severity: page}
         annotations:
-          summary: The clock of {{ $labels.instance }} has leapt; if it is wrong, correct it within the hour
+          summary: The clock of {{ $labels.instance }} has jumped; if it is wrong, correct it within the hour
           runbook_url: https://github.com/harepost/harepost/blob/main/docs/alerts.md#harepostclockleapt
       - alert: HarepostOutage
         expr: >-
@@ -72,7 +72,7 @@ groups:
         keep_firing_for: 5m
         labels: {severity: ticket}
         annotations:
-          summary: The cluster certificate of {{ $labels.instance }}, or its authority, expires soon; then other nodes refuse it
+          summary: The cluster certificate of {{ $labels.instance }}, or its CA, expires soon; then other nodes refuse it
           runbook_url: https://github.com/harepost/harepost/blob/main/docs/alerts.md#harepostclustercertificateexpires
       - alert: HarepostNodeAway
         expr: >-

@@ -74,7 +74,7 @@ func (r *Report) withheld() string {
 	if !r.Source.WithholdResponse || r.Attempt.HTTPStatus == 0 {
 		return ""
 	}
-	return "the key that made the send is barred from payloads and responses: send with a key that may read them"
+	return "the key that created the send has no access to payloads and responses: send with a key that may read them"
 }
 
 // errorText returns the attempt's error. With a credential it can quote the token server, so a key
@@ -84,7 +84,7 @@ func (r *Report) errorText() string {
 	if !failed || !r.Source.WithholdResponse || r.Source.Credential == "" {
 		return r.Attempt.Error
 	}
-	return code + ": the details are withheld from a key that is barred from responses; the delivery has them"
+	return code + ": the details are withheld from a key without payload access; the delivery has them"
 }
 
 // header returns the headers in a form that is never encoded as null.

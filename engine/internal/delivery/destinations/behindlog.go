@@ -25,6 +25,8 @@ type limitOfLane struct {
 	limit int
 }
 
+// newBehindLog returns a log that names each destination at most once an hour. After ten
+// destinations, it names one a minute, so that many slow receivers do not flood the log.
 func newBehindLog() behindLog {
 	return behindLog{
 		all:  quota.New[struct{}](quota.Rate{Burst: 10, Units: 1, Interval: time.Minute}),

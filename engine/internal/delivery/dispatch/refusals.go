@@ -51,7 +51,7 @@ type refusedHost struct {
 func (r *Refusals) Report(a account.ID, blocked *transport.BlockedError) string {
 	reason := blocked.Reason()
 	if r.due(a, refusedHost{name: blocked.Host, restricted: blocked.Restricted}, r.Core.Now()) {
-		r.Core.Logger.Warn("the address guard refused a destination", "host", blocked.Host, "account", a, "reason", reason)
+		r.Core.Logger.Warn("SSRF protection refused a destination", "host", blocked.Host, "account", a, "reason", reason)
 	}
 	if !r.Trusted(a) {
 		return ""

@@ -9,7 +9,7 @@ import (
 )
 
 // errUndecided means that a send has expired by a doubted clock or by the own time, but not by both.
-var errUndecided = errors.New("the clock is doubted")
+var errUndecided = errors.New("the clock is not trusted")
 
 // undecided tracks the sends that got errUndecided. They can be neither sent nor given up, so they
 // leave the scheduler until the doubt ends. The dispatcher's mu guards it.

@@ -126,7 +126,7 @@ func (s *Service) reportEndpoint(sv *condition.Survey, a account.ID, ep *fanout.
 	switch {
 	case h.Blocked:
 		r.add(condition.EndpointBlocked, h.BlockedSince, &h, r.command("endpoints order show"),
-			"is blocked by its message %s, which has failed for good (%s)%s", h.Cause.Message, causeText(h.Cause), waitingText(h.Waiting))
+			"is blocked by its message %s, which has failed permanently (%s)%s", h.Cause.Message, causeText(h.Cause), waitingText(h.Waiting))
 	case failing:
 		r.add(condition.EndpointFailing, h.FailingSince, &h, r.command("endpoints get"), "is failing (%s)%s", causeText(h.Cause), waitingText(h.Waiting))
 	case disabled:

@@ -34,8 +34,11 @@ const (
 
 	// conditionLabel marks the deliveries from which a new leader learns what was raised.
 	conditionLabel = "condition"
-	maxRecalled    = 20 * recallPage
-	recallPage     = 100
+
+	// maxRecalled bounds the stored events that a new leader reads, newest first. The leader repeats the
+	// event of a condition that was raised before those, or whose payload retention has dropped.
+	maxRecalled = 20 * recallPage
+	recallPage  = 100
 )
 
 // certificateStages are the times left at which a certificate is reported.

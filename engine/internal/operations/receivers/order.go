@@ -18,7 +18,7 @@ import (
 // An OrderStatus is the state of an endpoint's ordered messages.
 type OrderStatus struct {
 	Head    *delivery.Delivery // whose turn it is, without responses; nil if none is pending or blocking
-	Blocked bool               // Head has failed for good
+	Blocked bool               // Head has failed permanently
 	Waiting int                // behind Head
 	More    bool               // the count has stopped at its bound
 

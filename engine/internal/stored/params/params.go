@@ -88,7 +88,7 @@ func fields(c *codec.Coder, p *Params) {
 	if c.Optional(7, protocol.Release0_3, "traces", p.Traceparent != "") {
 		c.String(&p.Traceparent)
 	}
-	if c.Optional(8, protocol.Release0_4, "a callback with a credential, for a key that is barred from payloads", p.WithholdResponse) {
+	if c.Optional(8, protocol.Release0_4, "a callback with a credential, for a key without payload access", p.WithholdResponse) {
 		c.Bool(&p.WithholdResponse)
 	}
 	if c.Optional(9, protocol.Release0_4, "Upstash-Hide-Headers", p.QStash.HideHeaders) {

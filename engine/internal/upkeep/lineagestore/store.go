@@ -111,7 +111,7 @@ func (s *Store) Reload(st *state.State) error {
 		err = nil
 	}
 	if err != nil {
-		return fmt.Errorf("read the lineage, which says whether this server is a copy: %w", err)
+		return fmt.Errorf("read the backup timeline, which says whether this server is a copy: %w", err)
 	}
 	s.update(func() {
 		if s.restored != nil && s.restored.RestoredAt.Equal(l.RestoredAt) {

@@ -118,18 +118,18 @@ func (s *Service) check() {
 	leapt := (lead - s.lead).Abs() > clock.Tolerance
 	switch {
 	case leapt && c.Clock.MayHaveBeenOff():
-		c.Logger.Warn("the server was off, or the clock has leapt ahead: nothing is deleted or expires by the new time for an hour; correct the clock if it is wrong",
+		c.Logger.Warn("the server was off, or the clock has jumped ahead: nothing is deleted or expires by the new time for an hour; correct the clock if it is wrong",
 			"leapt", lead.Round(time.Second), "trusted_time", c.TrustedNow().UTC())
 	case leapt && lead > 0:
-		c.Logger.Error("the clock has leapt ahead: nothing is deleted or expires by the new time for an hour; correct the clock if it is wrong",
+		c.Logger.Error("the clock has jumped ahead: nothing is deleted or expires by the new time for an hour; correct the clock if it is wrong",
 			"leapt", lead.Round(time.Second), "trusted_time", c.TrustedNow().UTC())
 	case leapt && lead < 0:
-		c.Logger.Error("the clock has leapt back: the server keeps its own time and deletes nothing by age for an hour; correct the clock if it is wrong",
+		c.Logger.Error("the clock has jumped back: the server keeps its own time and deletes nothing by age for an hour; correct the clock if it is wrong",
 			"leapt", -lead.Round(time.Second), "own_time", c.Now().UTC())
 	case leapt:
 		c.Logger.Info("the clock is trusted again")
 	case wentBack:
-		c.Logger.Warn("the clock had leapt ahead and was corrected")
+		c.Logger.Warn("the clock had jumped ahead and was corrected")
 	}
 	if leapt {
 		s.lead = lead
@@ -149,7 +149,7 @@ func (s *Service) check() {
 // Save writes the clock's file. Apart from its task, only the shutdown may call it.
 func (s *Service) Save() error {
 	if err := s.core.Clock.Save(s.fs, s.path); err != nil {
-		return fmt.Errorf("the time cannot be saved, so the next start may doubt the clock for an hour: %w", err)
+		return fmt.Errorf("the time cannot be saved, so the next start may not trust the clock for an hour: %w", err)
 	}
 	return nil
 }

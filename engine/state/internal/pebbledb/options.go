@@ -39,7 +39,7 @@ func (db *DB) pebbleOptions() *pebble.Options {
 		MemTableSize:                uint64(db.opts.MemTableBytes),
 		MemTableStopWritesThreshold: 4,
 		L0CompactionThreshold:       8,
-		L0StopWritesThreshold:       1000,
+		L0StopWritesThreshold:       1000, // if a damaged block stops compactions, writes continue for this many flushes
 		LBaseMaxBytes:               db.opts.BaseLevelBytes,
 		CompactionConcurrencyRange:  func() (lower, upper int) { return 1, 2 },
 		DisableAutomaticCompactions: db.opts.NoCompactions,

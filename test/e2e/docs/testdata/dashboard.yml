@@ -366,7 +366,7 @@ tests:
         eval_time: 60m
         exp_samples:
           - {labels: '{}', value: 400}
-      - expr: <Age of the shipped log/A>
+      - expr: <Age of the continuous backup/A>
         eval_time: 60m
         exp_samples:
           - {labels: '{}', value: 4}
