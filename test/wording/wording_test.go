@@ -1,6 +1,7 @@
 package wording
 
 import (
+	"bytes"
 	"go/ast"
 	"go/parser"
 	"go/token"
@@ -17,12 +18,21 @@ var (
 	// jargon also matches inside the names of flags, variables and metrics.
 	jargon = regexp.MustCompile(`(?i)(?:^|[^a-z]|\\n)(lanes?|reigns?|young|(?:that|who) leads)(?:[^a-z]|$)`)
 
+	// replaced matches phrases that have a standard word in their place, and no other use.
+	replaced = regexp.MustCompile(`(?i)\b(the way back|barred|its maker|shipped log|for good|mend(?:s|ed)?|leaps?|leapt|doubt(?:s|ed)|address guard)\b`)
+
+	// promised matches released names and values of the field error, which keep their words.
+	promised = regexp.MustCompile(`"this key is barred from payloads"|clock\.leapt|"leapt"`)
+
+	// code matches the blocks, spans and link targets of Markdown.
+	code = regexp.MustCompile("(?s)```.*?```|`[^`\n]*`|\\]\\([^)\n]*\\)")
+
 	// formerName matches the declarations that keep an old flag or metric working.
 	formerName = regexp.MustCompile(`aliases:"[^"]*"|^\w+ renamed `)
 )
 
 // Help, errors, log messages and metric names are string literals. The console, the API's
-// documents and the deployments are files of their own.
+// documents, the deployments and the manual are files of their own.
 func TestUsersReadNoJargon(t *testing.T) {
 	checked := 0
 	err := filepath.WalkDir("../..", func(path string, d fs.DirEntry, err error) error {
@@ -35,8 +45,12 @@ func TestUsersReadNoJargon(t *testing.T) {
 			return nil
 		}
 		for i, line := range userText(t, path) {
-			if m := jargon.FindStringSubmatch(formerName.ReplaceAllString(line, "")); m != nil {
+			line = promised.ReplaceAllString(formerName.ReplaceAllString(line, ""), "")
+			if m := jargon.FindStringSubmatch(line); m != nil {
 				t.Errorf("%s:%d: users read %q: say destination, term, in memory or the leader", path, i+1, m[1])
+			}
+			if phrase := replaced.FindString(line); phrase != "" {
+				t.Errorf("%s:%d: users read %q: CONTRIBUTING.md has the standard words", path, i+1, phrase)
 			}
 			checked++
 		}
@@ -48,14 +62,21 @@ func TestUsersReadNoJargon(t *testing.T) {
 }
 
 // userText returns, line by line, the part of a file that can reach a user. Of a Go file, this is
-// its literals, except in imports and in lines whose comment says "former name".
+// its literals, except in imports and in lines whose comment says "former name". Of a page of the
+// manual, it is the prose.
 func userText(t *testing.T, path string) []string {
-	if !slices.Contains([]string{".go", ".html", ".js", ".json", ".service", ".tmpl", ".txt", ".yaml", ".yml"}, filepath.Ext(path)) {
+	isManual := slices.Contains([]string{"../../README.md", "../../CHANGELOG.md"}, path) || filepath.Dir(path) == "../../docs" && filepath.Ext(path) == ".md"
+	if !isManual && !slices.Contains([]string{".go", ".html", ".js", ".json", ".service", ".tmpl", ".txt", ".yaml", ".yml"}, filepath.Ext(path)) {
 		return nil
 	}
 	text, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
+	}
+	if isManual {
+		text = code.ReplaceAllFunc(text, func(found []byte) []byte {
+			return bytes.Repeat([]byte("\n"), bytes.Count(found, []byte("\n"))) // keeps the line numbers
+		})
 	}
 	lines := strings.Split(string(text), "\n")
 	if filepath.Ext(path) != ".go" {
