@@ -15,12 +15,17 @@ import {
 import { subjectConditions } from "./conditions.js";
 import { controls, describeLimits, nameOf } from "./controls.js";
 import { activity, lastError, ofDestination, plainState } from "./health.js";
-import { liveList, pager } from "./listing.js";
+import { liveList, ownFirst, pager } from "./listing.js";
 import {
   accountColumn, customerLink, destinationLink, endpointHref, receiverFilter, receiverName,
 } from "./names.js";
 import { describeUse, quotaCard } from "./quota.js";
 import { api, href, listAPI } from "./session.js";
+
+const pageSize = 20;
+
+/** The most destinations that the server sorts by their pending deliveries. */
+const maxSorted = 100;
 
 const stateChoices = [
   ["", "Any"],
@@ -45,14 +50,8 @@ export async function destinationsView({ query, signal }) {
     ? empty("No destinations match")
     : empty("No active destinations",
       "A destination is listed while it has pending deliveries, recent attempts or settings.");
-  const loadPage = (params) => listAPI.get("/destinations", { ...byName, ...params, limit: 50 });
-  // The server does not sort by state, so the first page also gets the failing destinations of later pages.
-  async function loadRows() {
-    const page = await loadPage({ state, sort, cursor });
-    if (!page.next_cursor || state || sort || cursor) return page;
-    const rows = [...(await loadPage({ state: "failing" })).data, ...page.data];
-    return { ...page, data: [...new Map(rows.map((row) => [keyOf(row), row])).values()] };
-  }
+  const load = (params) => listAPI.get("/destinations", { limit: pageSize, ...params, ...byName });
+  const loadRows = () => (state || sort ? load({ state, sort, cursor }) : loadFailingFirst(load, cursor));
   const order = troubledFirst();
   const list = await liveList({
     signal,
@@ -66,10 +65,10 @@ export async function destinationsView({ query, signal }) {
   const onSubmit = (values) => navigate(href("/destinations", values));
   return [
     pageHeader("Destinations", {
-      description: "Figures cover the last minute. Success includes rejections, such as HTTP 404.",
+      description: "Attempts and success cover the last minute.",
       actions: list.toggle,
     }),
-    form({ class: "card filters", role: "search", onSubmit },
+    form({ class: "filters", role: "search", onSubmit },
       input("Destination", { name: "name", value: name, placeholder: "host or flow:key" }),
       select("State", { name: "state", value: state, options: stateChoices }),
       select("Show", { name: "sort", value: sort, options: sortChoices }),
@@ -81,8 +80,26 @@ export async function destinationsView({ query, signal }) {
 const keyOf = (row) => `${row.account_id} ${row.destination}`;
 
 /**
- * Returns a function that sorts rows by their state, then by name. A row keeps the rank of its first
- * state, so that an update does not move its buttons away from the pointer.
+ * Loads a page of destinations. The failing ones with the most pending deliveries fill the first pages,
+ * whose cursor is a position among them. The others follow in the server's order, with its cursors.
+ */
+async function loadFailingFirst(load, cursor = "0") {
+  const loadFailing = async (prefix) => (await load({ state: "failing", sort: "pending", limit: maxSorted, prefix })).data;
+  const longest = await loadFailing();
+  const hosts = longest.length === maxSorted ? await loadFailing("http") : []; // the company's own may have short queues
+  const byKey = new Map([...longest, ...hosts].map((row) => [keyOf(row), row]));
+  const failing = [...byKey.values()].sort(ownFirst);
+  const isPosition = /^\d{1,3}$/.test(cursor);
+  const end = Number(cursor) + pageSize;
+  const rows = isPosition ? failing.slice(Number(cursor), end) : [];
+  if (isPosition && end < failing.length) return { data: rows, next_cursor: end };
+  const others = await load({ cursor: isPosition ? null : cursor });
+  return { ...others, data: [...rows, ...others.data.filter((row) => !byKey.has(keyOf(row)))] };
+}
+
+/**
+ * Returns a function that sorts rows by their state and backlog, then by name. A row keeps its first
+ * rank, so that an update does not move its buttons away from the pointer.
  */
 function troubledFirst() {
   const name = (row) => `${row.customer?.application.name ?? ""} ${nameOf(row)}`;
@@ -90,17 +107,20 @@ function troubledFirst() {
   return (rows, conditions) => {
     function rankOf(row) {
       const [worst] = ofDestination(conditions, row);
-      return { bad: 0, warn: 1, info: 2 }[worst ? toneOf(worst) : plainState(row, conditions)[0]] ?? 3;
+      if (worst && row.failing_since) return 0; // a customer's failure is only a notice
+      return { bad: 0, warn: 0, info: 1 }[worst ? toneOf(worst) : plainState(row, conditions)[0]] ?? 2;
     }
-    ranks = new Map(rows.map((row) => [keyOf(row), ranks.get(keyOf(row)) ?? rankOf(row)]));
-    return rows.toSorted((a, b) => ranks.get(keyOf(a)) - ranks.get(keyOf(b)) || name(a).localeCompare(name(b)));
+    ranks = new Map(rows.map((row) => [keyOf(row), ranks.get(keyOf(row)) ?? { state: rankOf(row), pending: row.pending }]));
+    const rank = (row) => ranks.get(keyOf(row));
+    return rows.toSorted((a, b) =>
+      rank(a).state - rank(b).state || ownFirst(a, b) || rank(b).pending - rank(a).pending || name(a).localeCompare(name(b)));
   };
 }
 
 // Lists destinations, or the URLs of parent.
 function destinationTable(rows, conditions, refresh, parent) {
   const name = (row) => {
-    if (!parent) return [receiverName(row), row.customer && h("small", {}, destinationLink(row, "Queue and limits"))];
+    if (!parent) return receiverName(row);
     if (row.destination.endsWith("/*")) return "All other URLs";
     return breakableURL(parent.kind === "flow" ? row.destination : row.destination.slice(parent.destination.length));
   };
@@ -110,6 +130,8 @@ function destinationTable(rows, conditions, refresh, parent) {
     const [tone, title, reason] = plainState(row, conditions);
     return [badge(tone, title), h("small", {}, reason)];
   };
+  // The name of a customer's row leads to the endpoint, so this link leads to its queue and limits.
+  const pending = (row) => [number(row.pending), !parent && row.customer && h("small", {}, destinationLink(row, "Queue"))];
   const latency = (row) => [medianLatency(row), h("small", {}, tailLatency(row))];
   return table({
     label: parent ? "URLs" : "Destinations",
@@ -123,7 +145,7 @@ function destinationTable(rows, conditions, refresh, parent) {
       },
       ...(parent ? [] : accountColumn("/destinations")),
       { title: "State", class: "wide", cell: state },
-      { title: "Pending", class: "number", cell: (row) => number(row.pending) },
+      { title: "Pending", class: "number", cell: pending },
       { title: "Attempts", class: "number", cell: throughput },
       { title: "Success", class: "number", cell: (row) => percent(row.success_ratio) },
       { title: "Median latency", class: "number", cell: latency },
@@ -201,7 +223,7 @@ function details(destination, conditions, refresh, order) {
     figures([
       { label: "Pending", value: number(destination.pending), note: inFlight },
       { label: "Attempts", value: throughput(destination), note: "in the last minute" },
-      { label: "Success", value: percent(destination.success_ratio), note: "includes rejections" },
+      { label: "Success", value: percent(destination.success_ratio), note: "got a 2xx response" },
       { label: "Median latency", value: medianLatency(destination), note: tailLatency(destination) },
     ]),
     destination.quota && quotaCard(destination.quota),

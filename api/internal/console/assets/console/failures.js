@@ -10,14 +10,19 @@ import { fromNow, time } from "../shared/time.js";
 import { button, empty, notice, pageHeader } from "../shared/widgets.js";
 import { filterForm, readFilter } from "./filters.js";
 import { jobLoader, jobsCard, purgeDialog, replayDialog } from "./jobs.js";
-import { liveList, shorten } from "./listing.js";
+import { liveList, ownFirst, pager, shorten } from "./listing.js";
 import { accountColumn, hrefIn, receiverFilter, receiverName } from "./names.js";
-import { listAPI, may, session } from "./session.js";
+import { href, listAPI, may, session } from "./session.js";
 import { failureDetail } from "./words.js";
 
 const groupKey = (group) =>
   JSON.stringify([group.account_id, group.destination, group.cause, group.response_status]);
 const groupSize = (group) => group.dead_letters + group.retrying;
+
+const pageSize = 20;
+
+/** The responses that the list at url has counted. A continued count is kept for its later pages. */
+let counted = { url: "", pages: [] };
 
 /** @type {import("../shared/router.js").View} */
 export async function failuresView({ query, signal }) {
@@ -28,18 +33,20 @@ export async function failuresView({ query, signal }) {
   const loadJobs = jobLoader();
 
   // Pages only add up if each continues the one before, so a continued count is not updated.
-  let pages = [];
+  const url = href("/failures", { ...query, cursor: null });
+  if (url !== counted.url || !query.cursor) counted = { url, pages: [] };
+  const count = counted; // a late response must not change the count of another list
   async function load() {
-    const first = pages.length < 2 && await loadPage();
-    if (first && pages.length < 2) pages = [first];
-    return pages;
+    const first = count.pages.length < 2 && await loadPage();
+    if (first && count.pages.length < 2) count.pages = [first];
+    return count.pages;
   }
   function setPages(next) {
-    pages = next;
+    count.pages = next;
     return groups.refresh();
   }
   const actions = {
-    countMore: async () => setPages([...pages, await loadPage(pages.at(-1).next_cursor)]),
+    countMore: async () => setPages([...count.pages, await loadPage(count.pages.at(-1).next_cursor)]),
     countAgain: () => setPages([]),
     async startJob(dialog, group) {
       if (!(await dialog(group))) return;
@@ -82,7 +89,7 @@ function mergeGroups(pages) {
       last_failed_at: Math.max(new Date(known.last_failed_at), new Date(group.last_failed_at)),
     });
   }
-  return [...groups.values()].sort((a, b) => groupSize(b) - groupSize(a));
+  return [...groups.values()].sort((a, b) => ownFirst(a, b) || groupSize(b) - groupSize(a));
 }
 
 function coverage(pages, { countMore, countAgain }) {
@@ -114,13 +121,17 @@ function groupTable(pages, query, { startJob }) {
     hrefIn(group, "/deliveries", { status: query.status, ...group.filter, ...receiverFilter(group) });
   const buttons = (group) => [
     may("support") && group.dead_letters > 0 &&
-      button("Replay all of these", () => startJob(replayDialog, group), { class: "small" }),
+      button("Replay", () => startJob(replayDialog, group), { class: "small" }),
     may("full") && group.dead_letters > 0 && button("Purge", () => startJob(purgeDialog, group), { class: "small danger" }),
     h("a", { class: "button small", href: deliveries(group) }, "Show deliveries"),
   ];
-  return table({
+  // The API returns all groups of the deliveries that it has counted, so the cursor is a position among them.
+  const groups = mergeGroups(pages);
+  const start = query.cursor < groups.length ? Number(query.cursor) : 0;
+  const end = Math.min(start + pageSize, groups.length);
+  const list = table({
     label: "Failures",
-    rows: mergeGroups(pages),
+    rows: groups.slice(start, end),
     key: groupKey,
     columns: [
       { title: "Destination", class: "wide", cell: receiver },
@@ -135,4 +146,7 @@ function groupTable(pages, query, { startJob }) {
       ? empty(partial ? "No matches so far" : "No failures match")
       : empty("No failures", "There are no dead letters, and no delivery is being retried."),
   });
+  return [list, groups.length > pageSize && h("div", { class: "row spread" },
+    h("small", {}, `${number(start + 1)} to ${number(end)} of ${amount(groups.length)}. Your own receivers come first, then the most failures.`),
+    pager("/failures", query, end < groups.length && end))];
 }

@@ -3,15 +3,14 @@
 import { resultName } from "../shared/causes.js";
 import { destinationOf, isComplete } from "../shared/conditions.js";
 import { fromNow, time } from "../shared/time.js";
-import { waitingReason } from "./words.js";
+import { failureDetail, waitingReason } from "./words.js";
 
-// The API's success_ratio counts rejections as successes, so only last_error reveals them.
 const failedRecently = ({ last_error: error }) => error && Date.now() - new Date(error.at) < 60_000;
 
 /** Names the most recent failure of a destination, with the reason if there was no response. */
 export function lastError({ last_error: error }) {
   if (!error) return "Errors";
-  return resultName(error.code, error.http_status) + (error.detail ? ` (${error.detail})` : "");
+  return resultName(error.code, error.http_status) + (error.detail ? ` (${failureDetail(error.detail)})` : "");
 }
 
 /** Returns the conditions of a destination, or of one of its URLs. A host has those of its URLs too. */
@@ -33,7 +32,7 @@ export function activity(destination) {
     const probe = new Date(probeAt) > Date.now()
       ? ["Next test attempt ", time(probeAt, fromNow), "."]
       : "The next attempt tests whether it has recovered.";
-    return ["Breaker open", [`Keeps failing: ${error}. `, probe]];
+    return ["Breaker open", [`${error}. `, probe]];
   }
   if (destination.retry_after_until) {
     return ["Waiting", ["The receiver asked for a pause until ", time(destination.retry_after_until), "."]];
@@ -43,10 +42,10 @@ export function activity(destination) {
   return destination.failing_since || failedRecently(destination) ? ["Recent failure", `${error}.`] : null;
 }
 
-/** Returns the tone, the name and the reason of the state of a destination without conditions. */
+/** Returns the tone, the name and any reason of the state of a destination without conditions. */
 export function plainState(destination, list) {
   const slowed = activity(destination);
   if (slowed) return ["info", ...slowed];
-  if (destination.success_ratio === null) return ["neutral", "Idle", "No attempt ended in the last minute."];
-  return [...(isComplete(list) ? ["good", "Healthy"] : ["neutral", "Active"]), "The receiver is responding."];
+  if (destination.success_ratio === null) return ["neutral", "Idle"];
+  return isComplete(list) ? ["good", "Healthy"] : ["neutral", "Active"];
 }

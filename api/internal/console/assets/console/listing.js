@@ -17,14 +17,18 @@ export async function liveList(options) {
   }
 }
 
-/** Returns links to the first and the next page, where they exist. */
+/** Returns links to the first and the next page, where they exist. Each leads to the top of its page. */
 export function pager(route, query, nextCursor, [first, next] = ["First page", "Next page"]) {
+  const onclick = () => document.querySelector("main h1").focus();
   const link = (label, cursor) =>
-    h("a", { class: "button", "data-key": label, href: href(route, { ...query, cursor }) }, label);
+    h("a", { class: "button", "data-key": label, href: href(route, { ...query, cursor }), onclick }, label);
   return h("div", { class: "row end" },
     query.cursor && link(first, null),
     nextCursor && link(next, nextCursor));
 }
+
+/** Compares two rows, so that the company's own receivers come before its customers'. */
+export const ownFirst = (a, b) => Boolean(a.customer) - Boolean(b.customer);
 
 /** Shortens a URL or message for a list. The delivery's own page shows all of it. */
 export function shorten(text) {
