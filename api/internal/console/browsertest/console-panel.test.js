@@ -1,7 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { button, createAccount, field, follow, link, loaded, moreFilters, openConsole, replyByPath, rows, see, seeRows } from "./harness/console.js";
+import {
+  bounds, button, createAccount, field, follow, link, loaded, moreFilters, openConsole, replyByPath, rows, see, seeRows,
+} from "./harness/console.js";
 import { checkView, startReceiver, startServer } from "./harness/index.js";
 
 const server = await startServer();
@@ -26,6 +28,11 @@ test("the operator steps through the deliveries of several accounts beside their
   await see(panel, "2 of 2");
   assert.equal(address(page), `/deliveries/${older}?account_id=${acme.id}`);
   await page.clock.runFor(5000);
+  assert.match(await panel.innerText(), /Rejected[^]*HTTP 410[^]*took [^]*\nResponse\n[^]*\nRequest\n[^]*Attempts allowed/);
+  for (const column of ["Status", "Last result", "Created"]) {
+    const cell = await bounds(rows(page, "Deliveries").last().locator(`[data-label="${column}"]`));
+    assert(cell.width > 0 && cell.right <= (await bounds(panel)).left, `${column} is visible beside the panel`);
+  }
   await checkView(page, "console-panel");
   assert.equal(await rows(page, "Deliveries").count(), 2);
 

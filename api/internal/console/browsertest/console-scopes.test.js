@@ -101,7 +101,7 @@ async function tour(t, key, ...morePages) {
 test("a read key sees every page, and is offered only a portal link", async (t) => {
   const { changes, text } = await tour(t, await createKey({ name: "Auditor", scope: "read" }));
   assert.deepEqual(changes, ["app-portal-access"]);
-  assert.match(text[`/deliveries/${dead}`], /in_1042.*the database is read-only/s);
+  assert.match(text[`/deliveries/${dead}`], /the database is read-only.*in_1042/s);
   assert.match(text[`/apps/acme/messages/${message}`], /ord_7/);
   assert.match(text["/apps/acme/messages"], /Payload contains/);
   assert.match(text["/settings"], /Your key.*Auditor.*Read only/s);
@@ -118,7 +118,7 @@ test("the operator's read token sees every account, and is offered only a portal
 test("a support key without payloads is offered replays and resends, and sees no body", async (t) => {
   const { changes, text } = await tour(t, await createKey({ scope: "support", payloads: false }));
   for (const change of ["replay", "resend", "recover", "run"]) assert(changes.includes(change), `${change} in ${changes}`);
-  assert.match(text[`/deliveries/${dead}`], /barred from payloads.*HTTP 410.*barred from receivers' responses/s);
+  assert.match(text[`/deliveries/${dead}`], /HTTP 410.*no access to receivers' responses.*no access to payloads/s);
   assert.doesNotMatch(Object.values(text).join(),
     /The body is empty|Copy as curl|Payload contains|in_1042|ord_7|database is read-only|HIDDEN|"hidden"/);
 });

@@ -5,7 +5,7 @@ import { bodyView } from "../shared/body.js";
 import { h } from "../shared/dom.js";
 import { session } from "./session.js";
 
-const barred = (what) => h("p", { class: "muted" }, `Your key is barred from ${what}.`);
+const withheld = (what) => h("p", { class: "muted" }, `Your key has no access to ${what}.`);
 
 /** Lists attempts in the given order, with the first one open. */
 export function deliveryTimeline(request, attempts) {
@@ -42,7 +42,7 @@ export function deliveryTimeline(request, attempts) {
  */
 export function requestPane({ method, target, headers, content, body_dropped: dropped, customer }) {
   const head = headBlock("Request headers", `${method} ${target}`, headers);
-  if (!session.payloads) return pane("Request", head, barred("payloads"));
+  if (!session.payloads) return pane("Request", head, withheld("payloads"));
   return pane("Request",
     head,
     dropped
@@ -54,10 +54,7 @@ export function requestPane({ method, target, headers, content, body_dropped: dr
 }
 
 function response(attempt) {
-  if (!session.payloads) return barred("receivers' responses");
-  return [
-    attempt.outcome !== "delivered" &&
-      responseBody(attempt.response_body, attempt.response_body_encoding, attempt.response_body_truncated),
-    h("small", {}, "Response bodies are kept for failed attempts only."),
-  ];
+  if (!session.payloads) return withheld("receivers' responses");
+  if (attempt.outcome === "delivered") return h("small", {}, "Response bodies are kept for failed attempts only.");
+  return responseBody(attempt.response_body, attempt.response_body_encoding, attempt.response_body_truncated);
 }

@@ -34,14 +34,15 @@ const target = (row) => [
     "Callback of ", h("a", { href: hrefIn(row, path`/deliveries/${row.callback_of}`) }, idText(row.callback_of))),
 ];
 
+// Beside the panel, only the target and the "brief" columns stay visible.
 const columns = () => [
-  { title: "Status", cell: (row) => statusBadge(row.status) },
+  { title: "Status", class: "brief", cell: (row) => statusBadge(row.status) },
   { title: "Target", class: "wide", cell: target },
   ...accountColumn("/deliveries"),
-  { title: "Last result", cell: (row) => resultName(row.cause, row.last_status) },
+  { title: "Last result", class: "brief", cell: (row) => resultName(row.cause, row.last_status) },
   { title: "Attempts", class: "number", cell: (row) => row.attempts },
   { title: "Next attempt", cell: (row) => time(row.next_attempt_at, whenDue) },
-  { title: "Created", cell: (row) => time(row.created_at) },
+  { title: "Created", class: "brief", cell: (row) => time(row.created_at) },
 ];
 
 /** @type {import("../shared/router.js").View} */

@@ -76,7 +76,7 @@ export async function deliveryView({ params, signal }) {
 
   function attempts(all, refresh) {
     if (all.length === 0) return card({ title: "No attempts" }, requestPane(request));
-    return card({ title: "Attempts", description: "Newest first." },
+    return card({ title: "Attempts" },
       deliveryTimeline(request, all.slice(-shownAttempts).reverse()),
       all.length > shownAttempts && button("Show earlier attempts", () => {
         shownAttempts += attemptsPerPage;
@@ -111,9 +111,9 @@ export async function deliveryView({ params, signal }) {
     }),
     state(delivery),
     delivery.conditions && subjectConditions(delivery.conditions, ofSubject(delivery.conditions, "delivery", delivery.queue_id)),
+    attempts(delivery.attempts, refresh),
     details(delivery),
     callbacksCard(delivery),
-    attempts(delivery.attempts, refresh),
   ];
   return (await live({ signal, load, render, interval: 1000 })).element;
 }

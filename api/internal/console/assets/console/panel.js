@@ -49,11 +49,11 @@ export function sidePanel({ label, list, view, signal }) {
     shown = { link, controller };
     const [index, count] = [links().indexOf(link), links().length];
     link.ariaCurrent = "true";
-    link.scrollIntoView({ block: "nearest" });
     fill(position, `${index + 1} of ${count}`);
     previous.ariaDisabled = String(index === 0);
     next.ariaDisabled = String(index === count - 1);
     if (!panel.isConnected) document.body.append(panel);
+    link.scrollIntoView({ block: "nearest" }); // after the panel has changed the rows' height
     if (document.activeElement !== previous && document.activeElement !== next) panel.focus();
 
     content.inert = true; // the old item's buttons would act in the new one's account
@@ -92,8 +92,10 @@ export function sidePanel({ label, list, view, signal }) {
 
   /** Returns to the item's row, which its actions may have changed. */
   async function leave() {
-    shown?.link.focus();
-    await close();
+    const link = shown?.link;
+    const closed = close();
+    link?.focus(); // scrolls to the row, which has moved
+    await closed;
     await list.refresh?.();
   }
 

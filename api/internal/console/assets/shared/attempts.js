@@ -1,8 +1,9 @@
-// The timeline of attempts, of a send or of a message: each with its request, response and timing.
+// The timeline of attempts, of a send or of a message: each with its response, request and timing.
 
 import { bodyView, readBody } from "./body.js";
 import { remedies, resultName, splitError } from "./causes.js";
 import { h } from "./dom.js";
+import { duration } from "./format.js";
 import { time } from "./time.js";
 import { timingView } from "./timing.js";
 import { badge, codeBlock, notice } from "./widgets.js";
@@ -100,10 +101,11 @@ export function timeline(attempts) {
           h("strong", {}, `Attempt${number ? ` ${number}` : ""}${manual ? ", manual" : ""}`), " ",
           badge(tone, attempt.canceled ? "Canceled" : resultName(splitError(attempt.error).cause, attempt.status)), " ",
           attempt.warnings && [badge("warn", "Warning"), " "],
-          time(attempt.at)),
+          time(attempt.at), " ",
+          wasSent(attempt) && h("span", { class: "latency" }, `took ${duration(attempt.latency)}`)),
         h("div", { class: "stack" },
           warningNotices(attempt.warnings),
-          h("div", { class: "columns" }, attempt.request, responsePane(attempt)),
+          h("div", { class: "columns" }, responsePane(attempt), attempt.request),
           wasSent(attempt) && timing && pane("Timing", timingView(timing, attempt.latency, attempt.address)))));
   }));
 }
