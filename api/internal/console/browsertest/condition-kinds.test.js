@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 
-import { button, clipboard, follow, link, openConsole, rows, see } from "./harness/console.js";
+import { bounds, button, clipboard, follow, link, openConsole, rows, see, unfold } from "./harness/console.js";
 import { checkView, MARKUP, until } from "./harness/index.js";
 import { newCustomer, startPortalServer } from "./portal-fixture.js";
 
@@ -59,8 +59,9 @@ async function reload(page) {
   return page.locator("main").innerText();
 }
 
-function assertShown(text, { kind, severity, title, cause, next_step: step }) {
-  for (const part of [`${title} since Jan 5`, severity[0].toUpperCase() + severity.slice(1), cause, step.text, step.command]) {
+async function assertShown(page, { kind, severity, title, cause, next_step: step }) {
+  const text = await (await unfold(page.locator(".condition"))).innerText();
+  for (const part of [title, "since Jan 5", severity[0].toUpperCase() + severity.slice(1), cause, step.text, step.command]) {
     assert(text.includes(part), `${kind}: no “${part}” in:\n${text}`);
   }
 }
@@ -73,7 +74,8 @@ test("the overview shows every kind, with a link to its subject, until it is cle
     if (!kind.check) Object.assign(condition, { severity: "warning", subject: { ...condition.subject, type: "moon", id: "m" } });
     set([condition]);
     const text = await reload(page);
-    assertShown(text, condition);
+    assert(!text.includes(kind.text), `${kind.kind}: the advice is folded at first`);
+    await assertShown(page, condition);
     assert.doesNotMatch(text, /Nothing is wrong/, kind.kind);
     assert.equal(await page.getByRole("alert").count(), kind.severity === "notice" ? 0 : 1, kind.kind);
     const route = kind.audience === "Customer" ? `/apps/${customer.id}/endpoints/${endpoint.id}` : subjects[kind.check]?.[1];
@@ -86,9 +88,9 @@ test("the overview shows every kind, with a link to its subject, until it is cle
 for (const [name, open, inFull] of [
   ["list of customers", (t) => openConsole(t, server, server.key, "/apps")],
   ["list of destinations", (t) => openConsole(t, server, server.key, "/destinations")],
-  ["page of a customer", (t) => openConsole(t, server, server.key, `/apps/${customer.id}`), true],
+  ["page of a customer", (t) => openConsole(t, server, server.key, `/apps/${customer.id}`)],
   ["page of an endpoint", (t) => openConsole(t, server, server.key, `/apps/${customer.id}/endpoints/${endpoint.id}`), true],
-  ["portal's list", (t) => customer.open(t), true],
+  ["portal's list", (t) => customer.open(t)],
   ["portal's page of an endpoint", (t) => customer.open(t, `/endpoints/${endpoint.id}`), true],
 ]) {
   test(`the ${name} shows every kind of a customer until it is cleared, and says if it cannot tell`, async (t) => {
@@ -100,7 +102,7 @@ for (const [name, open, inFull] of [
       const condition = conditionOf(kind);
       set([condition]);
       const text = await reload(page);
-      if (inFull) assertShown(text, condition);
+      if (inFull) await assertShown(page, condition);
       else await see(page.locator("tbody"), kind.title);
       assert.doesNotMatch(text, fine, kind.kind);
       set([]);
@@ -119,9 +121,9 @@ test("the overview folds many conditions of a kind, and copies a command", async
   const set = await intercept(page);
   const kind = kinds.find(({ kind }) => kind === "endpoint_failing");
   set(Array.from({ length: 5 }, (_, n) => conditionOf(kind, n)), 137);
-  assert.doesNotMatch(await reload(page), /endpoint_failing 3/);
-  await page.getByText("Failing: 137 in all").click();
-  await see(page, "endpoint_failing 4");
+  assert.doesNotMatch(await reload(page), /endpoint_failing 0/);
+  await page.getByText("137 in all").click();
+  await page.getByText("endpoint_failing 4").click();
   await see(page, "Only the newest 5 are listed");
   await button(page, "Copy the command harepost mend endpoint_failing").first().click();
   await until("the command", async () => await clipboard(page) === "harepost mend endpoint_failing");
@@ -129,7 +131,7 @@ test("the overview folds many conditions of a kind, and copies a command", async
 
   // The list is cut off, so an endpoint that it does not name may be failing too.
   set([{ ...conditionOf(kind), subject: { ...ofEndpoint, id: "ep_other" } }], 137);
-  await follow(link(page.locator(".condition").first(), "Corner Shop"));
+  await follow(link(page.locator(".condition").last(), "Corner Shop"));
   await see(rows(page, "Endpoints"), "Enabled");
 });
 
@@ -139,15 +141,30 @@ test("the overview sums up customers' trouble, below the company's own", async (
   const ofCustomers = Array.from({ length: 50 }, (_, n) => ({ ...conditionOf(kind, n), severity: "notice", owner: "customer" }));
   let json = { data: ofCustomers, kinds: [{ ...ofCustomers[0], total: 50, customers: 50 }] };
   await page.route(/\/conditions\?/, (route) => route.fulfill({ json }));
-  assert.match(await reload(page), /Nothing is wrong on your side[^]*Customers have 50 conditions[^]*endpoint_failing 2/);
-  assert.equal(await page.locator(".condition").count(), 3);
+  assert.match(await reload(page), /Nothing is wrong on your side\s+Customers\s+50 conditions of their own: failing/);
+  assert.equal(await page.locator(".condition:visible").count(), 0);
   assert.equal(await page.getByRole("alert").count(), 0);
   await checkView(page, "overview-customers");
 
   const own = { ...conditionOf(kind, 99), owner: "company" };
   json = { data: [own, ...ofCustomers], kinds: [{ ...own, total: 51, customers: 50 }] };
-  assert.match(await reload(page), /Needs attention[^]*endpoint_failing 99[^]*Customers have 50 conditions/);
-  assert.equal(await page.locator(".condition").count(), 4);
+  assert.match(await reload(page), /Needs attention[^]*endpoint_failing 99[^]*50 conditions of their own/);
+  await page.getByText("50 conditions of their own").click();
+  await see(page, "endpoint_failing 49");
+});
+
+test("on a bad day the verdict, the figures and the chart fit one screen, and a phone shows figures", async (t) => {
+  const page = await openConsole(t, server, server.adminToken, "/?period=week");
+  const data = kinds.map((kind) => ({ ...conditionOf(kind), owner: kind.audience === "Customer" ? "customer" : "company" }));
+  const json = { data, kinds: data.map((first) => ({ ...first, total: 1, customers: Number(first.owner === "customer") })) };
+  await page.route(/\/conditions\?/, (route) => route.fulfill({ json }));
+  await page.setViewportSize({ width: 1440, height: 900 });
+  assert.match(await reload(page), /Needs attention[^]*\d+ more/);
+  const chart = await bounds(page.getByRole("img", { name: /^Deliveries per/ }));
+  assert(chart.bottom <= 900, `the chart ends at ${chart.bottom}`);
+  await page.setViewportSize({ width: 360, height: 740 });
+  const figure = await bounds(page.locator(".figures > div").first());
+  assert(figure.bottom <= 740, `the first figure ends at ${figure.bottom}`);
 });
 
 test("the overview never keeps “Nothing is wrong” when it cannot read the list", async (t) => {

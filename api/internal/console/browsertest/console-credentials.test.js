@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { createHmac } from "node:crypto";
 import { test } from "node:test";
 
-import { button, field, follow, link, openConsole, rows, see } from "./harness/console.js";
+import { button, field, follow, link, openConsole, rows, see, unfold } from "./harness/console.js";
 import { checkView, faultAt, makeCertificate, screenshot, startReceiver, startServer } from "./harness/index.js";
 
 const server = await startServer();
@@ -39,7 +39,7 @@ test("a credential is created, named by a delivery and a schedule, replaced and 
   await screenshot(page, "console-credential");
 
   await follow(link(page, "Overview"));
-  await see(page.locator("[data-kind=certificate_expiring]"), "erp");
+  await see(await unfold(page.locator("[data-kind=certificate_expiring]")), "erp");
   await follow(link(page, "Open credential"));
   await follow(link(page, "Replace"));
   assert.equal(await field(page, "Client authentication").inputValue(), "clientSecretPost");
@@ -128,7 +128,8 @@ test("the operator finds an endpoint's expiring certificate, and sees its script
   await api("PUT", "/shop/endpoint/erp/mtls", { identity: key + cert });
   await api("PATCH", "/shop/endpoint/erp", { restricted: true });
   const page = await openConsole(t, server, server.adminToken);
-  await follow(link(page.locator("[data-kind=certificate_expiring]").filter({ hasText: "Corner Shop" }), "Show certificates"));
+  const condition = await unfold(page.locator("[data-kind=certificate_expiring]").filter({ hasText: "Corner Shop" }));
+  await follow(link(condition, "Show certificates"));
   await see(rows(page, "Certificates"), "CN=shop");
   await follow(link(page, "Add script"));
   await press(page, "Teams");

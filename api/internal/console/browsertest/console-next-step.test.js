@@ -48,7 +48,8 @@ test("the overview's commands lead from no account to a delivered message", asyn
   await open(page, "/apps");
   await see(rows(page, "Applications"), "Shop 17");
   await field(page, "Account").selectOption("All accounts");
-  await see(page, "The last 24 hours of all accounts");
+  await page.getByRole("heading", { name: "Overview" }).waitFor();
+  assert.equal(await field(page, "Account").inputValue(), "");
 });
 
 test("each empty list shows the command that fills it", async (t) => {

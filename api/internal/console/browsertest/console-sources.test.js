@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 
-import { button, follow, link, openConsole, rows, see } from "./harness/console.js";
+import { button, follow, link, openConsole, rows, see, unfold } from "./harness/console.js";
 import { checkView, startServer, until } from "./harness/index.js";
 
 /** Starts nats-server with the stream HOOKS, and returns its port and a function that publishes. */
@@ -45,7 +45,7 @@ test("the operator finds a source's refused requests, retries and deletes them, 
   await until("two refusals", async () => (await source()).refused === 2);
 
   const page = await openConsole(t, server, server.adminToken);
-  await see(page.locator("[data-kind=source_refused]"), "has 2 refused requests");
+  await see(await unfold(page.locator("[data-kind=source_refused]")), "has 2 refused requests");
   await checkView(page, "overview-sources");
   await follow(link(page.locator("[data-kind=source_refused]"), "Open source"));
   await see(page.locator("[data-kind=source_lossy]"), "max_msgs 1000");

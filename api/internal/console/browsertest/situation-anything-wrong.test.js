@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import {
-  button, createAccount, field, follow, link, moreFilters, openConsole, replyByPath, rows, see, seeRows,
+  button, createAccount, field, follow, link, moreFilters, openConsole, replyByPath, rows, see, seeRows, unfold,
 } from "./harness/console.js";
 import { checkView, startReceiver, startServer, steps, until } from "./harness/index.js";
 
@@ -41,7 +41,7 @@ test("the operator finds the failures of all accounts, and replays them", async 
 
   const page = await openConsole(t, server, server.adminToken);
   await see(page.getByRole("alert"), "Needs attention");
-  await see(page.locator("[data-kind=dead_letters]"), "Bank has 2 dead letters");
+  await see(await unfold(page.locator("[data-kind=dead_letters]", { hasText: "Bank" })), "Bank has 2 dead letters");
   await see(page.locator("[data-kind=destination_failing]"), "HTTP 404");
   await see(rows(page, "Endpoints that fail most"), `Acme Corp${url}/acme/500`);
   const busiest = await rows(page, "Applications with the most messages").allTextContents();
@@ -55,7 +55,7 @@ test("the operator finds the failures of all accounts, and replays them", async 
   const counts = await page.locator('td[data-label="Dead letters"]').allTextContents();
   assert.deepEqual(counts, ["2", "1"]);
   receiver.respond = () => ({});
-  await step(() => button(rows(page, "Failures").filter({ hasText: "Bank" }), "Replay all of these").click());
+  await step(() => button(rows(page, "Failures").filter({ hasText: "Bank" }), "Replay").click());
   await see(page, "2 dead letters will be replayed");
   await step(() => button(page, "Start replay").click());
   await see(rows(page, "Jobs").filter({ hasText: "Bank" }), "Done");

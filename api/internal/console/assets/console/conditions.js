@@ -85,7 +85,7 @@ export function overviewExtras(condition, refresh) {
     ...[stepPage(condition), subjectPage(condition.subject)].map((page) => page && link(page, "button small")),
   ].filter(Boolean);
   return {
-    facts: [
+    owners: [
       app && [type === "inbox" ? " · inbox " : " · application ", link([app.name, path`/apps/${app.id}`])],
       account && !session.account && [" · account ", link([account.name, "/"])],
       node && ` · node ${node}`,

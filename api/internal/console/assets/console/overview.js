@@ -8,6 +8,7 @@ import { table } from "../shared/table.js";
 import { time } from "../shared/time.js";
 import { card, figures, pageHeader } from "../shared/widgets.js";
 import { overviewExtras } from "./conditions.js";
+import { groupByCause } from "./effects.js";
 import { liveList } from "./listing.js";
 import { nextStepCard } from "./next-step.js";
 import { OldLeaderError } from "./old-leader.js";
@@ -44,7 +45,7 @@ const charts = (unit) => ({
 
 /** @type {import("../shared/router.js").View} */
 export async function overviewView({ query, signal }) {
-  const period = periods.has(query.period) ? query.period : "day";
+  const period = periods.has(query.period) ? query.period : await periodWithData().catch(() => "day"); // the figures report the error
   const isOperator = session.role === "operator";
   const top = h("div", { class: "stack" });
   const showVerdict = (list) => patch(top, verdict(list, (condition) => overviewExtras(condition, () => content.refresh())));
@@ -57,7 +58,7 @@ export async function overviewView({ query, signal }) {
   ]);
   // The verdict is shown even if the figures fail, so that an old "Nothing is wrong" never stays.
   async function load() {
-    const [list, loaded] = await Promise.allSettled([loadConditions(api, { limit: 100 }), loadFigures()]);
+    const [list, loaded] = await Promise.allSettled([loadConditions(api, { limit: 100 }).then(groupByCause), loadFigures()]);
     if (list.status === "rejected") throw list.reason;
     showVerdict(list.value);
     if (loaded.status === "rejected") throw loaded.reason;
@@ -65,14 +66,11 @@ export async function overviewView({ query, signal }) {
   }
   const [content, nextStep] = await Promise.all([liveList({ signal, load, render, interval: 5000 }), nextStepCard()]);
   return [
-    pageHeader("Overview", {
-      description: `The last ${periods.get(period)} of ${session.account?.name ?? "all accounts"}.`,
-      actions: content.toggle,
-    }),
+    pageHeader("Overview", { actions: content.toggle }),
     nextStep,
     top,
     h("nav", { class: "tabs periods", "aria-label": "Period" }, [...periods].map(([name, label]) =>
-      h("a", { href: href("/", { period: name === "day" ? null : name }), "aria-current": name === period && "true" }, `Last ${label}`))),
+      h("a", { href: href("/", { period: name }), "aria-current": name === period && "true" }, `Last ${label}`))),
     content.element,
   ];
 }
@@ -85,6 +83,17 @@ async function loadStats(period) {
   return stats;
 }
 
+/** Returns the hour if it has all of the day's traffic, the week if only that has any, and otherwise the day. */
+async function periodWithData() {
+  async function traffic(period) {
+    const { totals: sums } = await loadStats(period);
+    return sums.accepted + sums.delivered + sums.failed_attempts;
+  }
+  const day = await traffic("day");
+  if (day === 0 && await traffic("week") > 0) return "week";
+  return await traffic("hour") >= day ? "hour" : "day";
+}
+
 function render([conditions, stats, serverStats, endpoints, customers, sources], refresh) {
   const { disk, cluster, backups, restore } = serverStats || stats;
   const since = stats.buckets[0].start;
@@ -95,11 +104,11 @@ function render([conditions, stats, serverStats, endpoints, customers, sources],
     card({ title }, barChart(title, stats.buckets, series)));
   return [
     totals(stats, since, failedHref),
+    traffic,
     new Date(stats.counted_since) > new Date(since) &&
       h("small", {}, "Counting began on ", time(stats.counted_since), "."),
     restore && restoreLine(restore),
     failingEndpointsCard(endpoints, conditions, dayStart),
-    traffic,
     busiestCustomersCard(customers),
     h("div", { class: "columns", "data-key": "charts" }, others),
     chartTable(stats.buckets, unit),

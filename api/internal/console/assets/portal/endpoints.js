@@ -1,7 +1,7 @@
 // The list of endpoints.
 
 import { path } from "../shared/api.js";
-import { conditionList, destinationOf, failureNotice, isOfCopy, loadConditions } from "../shared/conditions.js";
+import { conditionList, destinationOf, failureNotice, isOfCopy, loadConditions, without } from "../shared/conditions.js";
 import { h } from "../shared/dom.js";
 import { live } from "../shared/live.js";
 import { table } from "../shared/table.js";
@@ -26,15 +26,17 @@ function extrasOf(condition) {
   return { actions: id && link(path`/endpoints/${id}`, "Open endpoint", { class: "button small" }) };
 }
 
-// A copy has its banner.
-const withoutCopy = (list) => ({ ...list, kinds: list.kinds.filter((kind) => !isOfCopy(kind)) });
+/** Returns the conditions that neither the row of an endpoint nor the banner of a restored server shows. */
+function otherConditions(list, endpoints) {
+  return without(list, (condition) => isOfCopy(condition) || endpoints.some(({ id }) => destinationOf(condition) === `flow:${id}`));
+}
 
 const columns = (conditions) => [
   { title: "Endpoint", class: "wide unlabelled", cell: (e) => [endpointLink(e), h("small", {}, e.description)] },
   {
     title: "State",
     class: "wide",
-    cell: (e) => [stateBadges(e, e.health.state, conditions), backlog(e.health), h("small", {}, stateReason(e))],
+    cell: (e) => [stateBadges(e, e.health.state, conditions), h("small", {}, stateReason(e)), h("small", {}, backlog(e.health))],
   },
   { title: "Last 24 hours", cell: (e) => !e.polling && dayCell(e.health) },
   { title: "Receives", class: "wide", cell: subscription },
@@ -50,7 +52,7 @@ export async function endpointsView({ query, signal }) {
     ]),
     render: ([page, conditions]) => [
       failureNotice(conditions),
-      h("div", { class: "stack tight", "data-key": "conditions" }, conditionList(withoutCopy(conditions), extrasOf)),
+      conditionList(otherConditions(conditions, page.data), extrasOf),
       table({
         label: "Endpoints",
         rows: page.data.map(withHealth),

@@ -9,6 +9,8 @@ import { localTime, time } from "./time.js";
  */
 
 const dayMs = 86_400_000;
+const minColumns = 6; // fewer would make the bars very wide
+const maxLabels = 4; // as many as fit on a phone
 const clock = new Intl.DateTimeFormat(undefined, { hour: "numeric", minute: "2-digit" });
 const weekday = new Intl.DateTimeFormat(undefined, { weekday: "short" });
 
@@ -30,8 +32,23 @@ function axisLabels(buckets) {
   if (Date.parse(starts[starts.length - 1]) - Date.parse(starts[0]) > dayMs) {
     return starts.map((start, i) => (i > 0 && dayLabel(start) !== dayLabel(starts[i - 1]) ? time(start, dayLabel) : h("span")));
   }
-  const step = starts.length > 24 ? 20 : 6; // minutes or hours
-  return starts.filter((_, i) => i % step === 0).map((start) => time(start, hourLabel));
+  const step = Math.ceil(starts.length / maxLabels);
+  return starts.map((start, i) => (i % step === 0 && i + step <= starts.length ? time(start, hourLabel) : h("span")));
+}
+
+/**
+ * Returns the buckets from the first one with data on. If those are few, empty future ones follow.
+ * @param {Bucket[]} buckets
+ * @param {Series[]} series
+ */
+function fromFirstData(buckets, series) {
+  const first = buckets.findIndex((bucket) => series.some(({ field }) => bucket[field] > 0));
+  const shown = buckets.slice(Math.max(first, 0));
+  const lengthMs = Date.parse(buckets[1].start) - Date.parse(buckets[0].start);
+  while (shown.length < minColumns) {
+    shown.push({ start: new Date(Date.parse(shown[0].start) + shown.length * lengthMs).toISOString() });
+  }
+  return shown;
 }
 
 /**
@@ -81,11 +98,11 @@ const plot = (buckets, series, top, lines) =>
  */
 export function smallChart(label, buckets, series) {
   return h("div", { class: "chart bare", role: "img", "aria-label": label },
-    plot(buckets, series, highestValue(buckets, series), [100]));
+    plot(fromFirstData(buckets, series), series, highestValue(buckets, series), [100]));
 }
 
 /**
- * Draws one bar for each bucket and Series. The caller adds a table of the figures.
+ * Draws one bar for each bucket and Series, from the first data on. The caller adds a table of the figures.
  * @param {string} title
  * @param {Bucket[]} buckets
  * @param {Series[]} series
@@ -94,12 +111,13 @@ export function barChart(title, buckets, series) {
   const highest = highestValue(buckets, series);
   if (!highest) return h("p", { class: "muted" }, "Nothing was recorded in this period.");
   const top = axisTop(highest);
+  const shown = fromFirstData(buckets, series);
   const { format } = series[0];
   const label = `${title}, at most ${format(highest)}. The figures follow as a table.`;
   return h("div", { class: "chart", role: "img", "aria-label": label },
     h("div", { class: "y-axis" }, [top, top / 2, 0].map((value) => h("span", {}, format(value)))),
-    plot(buckets, series, top, [0, 50, 100]),
-    h("div", { class: "x-axis" }, axisLabels(buckets)),
+    plot(shown, series, top, [0, 50, 100]),
+    h("div", { class: "x-axis" }, axisLabels(shown)),
     h("div", { class: "legend row" },
       series.map(({ name, tone }) => h("span", { class: tone }, name))));
 }

@@ -3,7 +3,7 @@
 import { APIError } from "./api.js";
 import { copyable } from "./copy.js";
 import { h } from "./dom.js";
-import { number } from "./format.js";
+import { count, number } from "./format.js";
 import { shortTime, time } from "./time.js";
 import { badge, notice } from "./widgets.js";
 
@@ -28,6 +28,7 @@ import { badge, notice } from "./widgets.js";
  * @property {string} since
  * @property {string} cause
  * @property {{text: string, command?: string | null}} next_step
+ * @property {Condition[]} [effects] Other conditions that follow from this one, and share its line.
  *
  * @typedef {object} List
  * @property {Condition[]} data The most severe first.
@@ -35,19 +36,19 @@ import { badge, notice } from "./widgets.js";
  * @property {string} [failure] Why it could not be read.
  *
  * @typedef {object} Extras What a view adds to a condition.
- * @property {Child} [facts] Follows its start.
- * @property {Child} [detail] Follows its cause.
+ * @property {Child} [owners] Follows the severity of a line.
+ * @property {Child} [explanation] Replaces the server's sentence about its cause.
  * @property {Child} [actions] Links and buttons.
  */
 
 /** The most conditions of one kind that the server lists. */
 const maxListed = 1000;
 
-/** How many conditions of a kind are shown before the others are folded. */
-const maxUnfolded = 3;
+/** More conditions of one kind than this share a line. */
+const maxLinesPerKind = 2;
 
-/** How many conditions of customers the overview shows. */
-const maxOfCustomers = 3;
+/** Further lines are folded, so that the overview's figures and chart stay on the first screen. */
+const maxLines = 5;
 
 /** @type {Record<string, [Tone, string]>} */
 const severities = { error: ["bad", "Error"], warning: ["warn", "Warning"], notice: ["info", "Notice"] };
@@ -116,40 +117,112 @@ export function conditionLine(condition) {
 }
 
 /**
+ * Returns a list without some of its conditions.
+ * @param {List} list
+ * @param {(condition: Condition) => unknown} isLeftOut
+ * @returns {List}
+ */
+export function without(list, isLeftOut) {
+  const leftOut = list.data.filter(isLeftOut);
+  const kinds = list.kinds.map((entry) => ({ ...entry, total: entry.total - leftOut.filter(({ kind }) => kind === entry.kind).length }));
+  return { ...list, data: list.data.filter((condition) => !isLeftOut(condition)), kinds: kinds.filter(({ total }) => total > 0) };
+}
+
+/** @param {Condition} condition */
+const severityName = ({ severity }) => severities[severity]?.[1] ?? severity;
+
+/**
+ * Shows what to do about a condition.
+ * @param {Condition} condition
+ */
+function advice({ next_step: step }) {
+  return [
+    h("p", {}, h("strong", {}, "Next step: "), step.text),
+    step.command && copyable(`the command ${step.command}`, step.command),
+  ];
+}
+
+/**
  * Shows one condition in full.
  * @param {Condition} condition
  * @param {Extras} [extras]
  */
-export function conditionBox(condition, { facts, detail, actions } = {}) {
-  const { id, kind, severity, cause, next_step: step } = condition;
-  return h("div", { class: `condition notice stack tight ${toneOf(condition)}`, "data-key": id, "data-kind": kind },
+export function conditionBox(condition, { explanation, actions } = {}) {
+  return h("div", { class: `condition notice stack tight ${toneOf(condition)}`, "data-key": condition.id, "data-kind": condition.kind },
     h("div", { class: "condition-head" },
-      h("p", { class: "state" }, conditionLine(condition), facts),
-      h("small", {}, severities[severity]?.[1] ?? severity)),
-    h("p", {}, cause),
-    detail,
-    h("p", {}, h("strong", {}, "Next step: "), step.text),
-    step.command && copyable(`the command ${step.command}`, step.command),
+      h("p", { class: "state" }, conditionLine(condition)),
+      h("small", {}, severityName(condition))),
+    explanation || h("p", {}, condition.cause),
+    advice(condition),
     actions && h("div", { class: "row" }, actions));
 }
 
 /**
- * Shows a few conditions of each kind, and folds the others below their total.
+ * A line that opens to its content. Its text is cut off while it is closed.
+ * @param {Record<string, unknown>} attributes
+ * @param {{label?: Child, text: Child, end?: Child}} summary
+ * @param {...Child} content
+ */
+function line(attributes, { label, text, end }, ...content) {
+  return h("details", attributes,
+    h("summary", {}, label, " ", h("span", { class: "line-text" }, text), " ", end && h("span", { class: "line-end" }, end)),
+    content);
+}
+
+/**
+ * Shows a condition and its effects as one line, which opens to their advice.
+ * @param {Condition} condition
+ * @param {(condition: Condition) => Extras} extrasOf
+ * @returns {HTMLElement}
+ */
+function causeLine(condition, extrasOf) {
+  const { id, kind, title, cause, since, effects = [] } = condition;
+  const { owners, actions } = extrasOf(condition);
+  const end = [effects.map((effect) => [badge("neutral", effect.title), " "]), "since ", time(since, shortTime)];
+  return line({ class: "condition", "data-key": id, "data-kind": kind }, { label: badge(toneOf(condition), title), text: cause, end },
+    h("div", { class: "stack tight" },
+      advice(condition),
+      h("div", { class: "row spread" }, h("div", { class: "row" }, actions), h("small", {}, severityName(condition), owners))),
+    effects.map((effect) => causeLine(effect, extrasOf)));
+}
+
+/**
+ * Shows the lines of the conditions that the server has listed, out of a total.
+ * @param {Condition[]} conditions
+ * @param {number} total
+ * @param {(condition: Condition) => Extras} extrasOf
+ */
+function listedLines(conditions, total, extrasOf) {
+  return [
+    conditions.map((condition) => causeLine(condition, extrasOf)),
+    total > conditions.length && h("small", {}, `Only the newest ${number(conditions.length)} are listed.`),
+  ];
+}
+
+/**
+ * Returns a line for each condition, or one line for a kind that has many.
  * @param {List} list
  * @param {(condition: Condition) => Extras} extrasOf
  */
-export function conditionList({ data, kinds }, extrasOf) {
-  return kinds.map(({ kind, title, total }) => {
-    const boxes = data.filter((condition) => condition.kind === kind).map((condition) => conditionBox(condition, extrasOf(condition)));
-    return [
-      boxes.slice(0, maxUnfolded),
-      total > maxUnfolded && h("details", { "data-key": kind },
-        h("summary", {}, `${title}: ${number(total)} in all`),
-        h("div", { class: "stack tight" },
-          boxes.slice(maxUnfolded),
-          total > boxes.length && h("small", {}, `Only the newest ${number(boxes.length)} are listed.`))),
-    ];
+function conditionLines({ data, kinds }, extrasOf) {
+  const lines = kinds.flatMap(({ kind, severity, title, total }) => {
+    const conditions = data.filter((condition) => condition.kind === kind);
+    if (total <= maxLinesPerKind) return conditions.map((condition) => causeLine(condition, extrasOf));
+    const summary = { label: badge(toneOf({ severity }), title), text: `${number(total)} in all` };
+    return line({ "data-key": kind }, summary, listedLines(conditions, total, extrasOf));
   });
+  if (lines.length <= maxLines) return lines;
+  const rest = lines.splice(maxLines - 1);
+  return [...lines, line({ "data-key": "more" }, { text: `${rest.length} more` }, rest)];
+}
+
+/**
+ * Lists conditions as lines, if there are any.
+ * @param {List} list
+ * @param {(condition: Condition) => Extras} extrasOf
+ */
+export function conditionList(list, extrasOf) {
+  return list.kinds.length > 0 && h("div", { class: "lines", "data-key": "lines" }, conditionLines(list, extrasOf));
 }
 
 /**
@@ -163,35 +236,25 @@ export function verdict(list, extrasOf) {
     data: list.data.filter(({ owner }) => owner !== "customer"),
     kinds: list.kinds.map((kind) => ({ ...kind, total: kind.total - (kind.customers ?? 0) })).filter(({ total }) => total > 0),
   };
-  const summary = customerSummary(list, extrasOf);
-  if (own.kinds.length === 0) {
-    const text = summary ? "Nothing is wrong on your side." : "Nothing is wrong.";
-    return [notice("good", h("strong", {}, text), " No work of yours waits for a person, and no part of the server is failing."), summary];
-  }
-  const needsAttention = own.kinds.some(({ severity }) => severity !== "notice");
-  return [
-    h("section", { class: "stack tight", "aria-label": "Conditions" },
-      h("div", { role: needsAttention && "alert" },
-        h("h2", {}, needsAttention ? "Needs attention" : "No errors or warnings"),
-        !needsAttention && h("p", { class: "muted" }, "These notices follow from what a person chose.")),
-      conditionList(own, extrasOf)),
-    summary,
-  ];
+  const customers = customersLine(list, extrasOf);
+  const worst = own.kinds.find(({ severity }) => severity !== "notice");
+  let title = worst ? "Needs attention" : "No errors or warnings";
+  if (own.kinds.length === 0) title = customers ? "Nothing is wrong on your side" : "Nothing is wrong";
+  return h("section", { class: "lines", "aria-label": "Conditions" },
+    h("div", { class: `verdict ${worst ? toneOf(worst) : "good"}`, role: worst && "alert" }, h("h2", {}, title)),
+    conditionLines(own, extrasOf),
+    customers);
 }
 
 /**
- * Sums up customers' conditions with their number and the newest few, if there are any.
+ * Sums up the customers' conditions in one line, if there are any.
  * @param {List} list
  * @param {(condition: Condition) => Extras} extrasOf
  */
-function customerSummary({ data, kinds }, extrasOf) {
+function customersLine({ data, kinds }, extrasOf) {
   const total = kinds.reduce((sum, { customers = 0 }) => sum + customers, 0);
-  const newest = data.filter(({ owner }) => owner === "customer").slice(0, maxOfCustomers);
-  return total > 0 && h("section", { class: "stack tight", "aria-label": "Customers' conditions", "data-key": "customers" },
-    h("p", {},
-      h("strong", {}, `Customers have ${number(total)} ${total === 1 ? "condition" : "conditions"} of their own.`),
-      total > newest.length && " The newest:"),
-    newest.map((condition) => h("div", { class: "condition brief", "data-key": condition.id, "data-kind": condition.kind },
-      h("p", {}, conditionLine(condition), ": ", condition.cause),
-      h("div", { class: "row" }, extrasOf(condition).actions))));
+  const titles = kinds.filter(({ customers }) => customers).map(({ title }) => title.toLowerCase());
+  const summary = { label: badge("neutral", "Customers"), text: `${count(total, "condition")} of their own: ${titles.join(", ")}` };
+  return total > 0 && line({ "data-key": "customers" }, summary,
+    listedLines(data.filter(({ owner }) => owner === "customer"), total, extrasOf));
 }

@@ -42,6 +42,17 @@ export async function visit(page, route) {
 /** Unfolds the filters that a list does not show at first. */
 export const moreFilters = (page) => page.getByText("More filters").click();
 
+/** Opens the line of a condition and the lines around it, and returns the condition. */
+export async function unfold(condition) {
+  await condition.evaluate((element) => {
+    for (let around = element; around; around = around.parentElement) if (around.localName === "details") around.open = true;
+  });
+  return condition;
+}
+
+/** Returns the position of an element in the window. */
+export const bounds = (locator) => locator.evaluate((element) => element.getBoundingClientRect().toJSON());
+
 /** Fills in and submits the sign-in form. */
 export async function signIn(page, key) {
   await field(page, "API key or admin token").fill(key);
