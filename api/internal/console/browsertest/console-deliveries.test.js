@@ -3,8 +3,7 @@ import { readFile } from "node:fs/promises";
 import { test } from "node:test";
 
 import {
-  button, clipboard, createAccount, field, follow, link, loaded, moreFilters, openConsole, replyByPath,
-  rows, see, seeRows,
+  bounds, button, clipboard, createAccount, field, follow, link, loaded, moreFilters, openConsole, replyByPath, rows, see, seeRows,
 } from "./harness/console.js";
 import { checkView, MARKUP, startReceiver, startServer, tabTo } from "./harness/index.js";
 
@@ -40,14 +39,14 @@ test("with the keyboard alone: find a failure, see why, replay it, watch it arri
   await seeRows(page, "Deliveries", 1);
   assert.equal(await focused(), "Apply");
   await press(link(page, target));
-  for (const text of ["HTTP 500", "the database is read-only", "req_8f2a41", "invoice.paid",
-    "First byte", "Response bodies are kept for failed attempts only"]) await see(page, text);
+  for (const text of ["HTTP 500", "the database is read-only", "req_8f2a41", "invoice.paid", "First byte"]) await see(page, text);
   await checkView(page, "console-delivery-failed");
 
   receiver.respond = () => ({});
   await press(button(page, "Replay"));
   await see(page, "The receiver accepted this delivery");
   await see(page, "Attempt 3");
+  await see(page, "Response bodies are kept for failed attempts only");
   assert.equal(receiver.requests[2].headers["x-harepost-delivery"], id);
 
   await press(button(page, "Replay"));
@@ -242,7 +241,7 @@ test("a bulk replay has a dry count, a rate and progress, and can be canceled", 
   await seeRows(page, "Failures", 3);
 
   receiver.respond = () => ({});
-  await button(group, "Replay all of these").click();
+  await button(group, "Replay").click();
   await field(page, "Deliveries per second").fill("1");
   await see(page, /300 dead letters will be replayed. That takes about 5\smin/);
   await checkView(page, "console-replay");
@@ -254,7 +253,7 @@ test("a bulk replay has a dry count, a rate and progress, and can be canceled", 
   await see(rows(page, "Jobs"), "Canceled");
   const [job] = (await account.api("GET", "/v1/jobs")).data;
 
-  await button(group, "Replay all of these").click();
+  await button(group, "Replay").click();
   await see(page, `${job.remaining} dead letters will be replayed`);
   await field(page, "Deliveries per second").fill("5000");
   await button(page, "Start replay").click();
@@ -277,7 +276,7 @@ test("a replay of messages is listed among the jobs", async (t) => {
   await api("POST", `${app}/endpoint/${id}/replay-missing`, { since });
   await api("POST", `${app}/endpoint/${id}/recover`, { since });
   const page = await openConsole(t, server, key, "/failures");
-  await see(rows(page, "Jobs").filter({ hasText: "Replay of missing messages" }), /\d+ of 60/);
+  await see(rows(page, "Jobs").filter({ hasText: "Replay of missed messages" }), /\d+ of 60/);
   await see(rows(page, "Jobs").filter({ hasText: "Replay of failed messages" }), "Queued");
   await see(rows(page, "Jobs"), `Application: Shop · Endpoint: ${url}`);
   await api("PATCH", `${app}/endpoint/${id}`, { disabled: true });
@@ -300,6 +299,29 @@ test("a count of failures that stops early can be continued", async (t) => {
   await see(rows(page, "Failures"), /^2$/);
 });
 
+test("failures come in pages, the company's own and the largest first, and a continued count lasts", async (t) => {
+  const account = await createAccount(server);
+  await account.send("rejected", `${url}/404`);
+  const page = await openConsole(t, server, account.key, "/deliveries");
+  const [own] = (await account.api("GET", "/v1/failures")).data;
+  const ofShops = Array.from({ length: 500 }, (_, n) => ({
+    ...own, destination: `flow:ep_${n}`, retrying: n,
+    customer: { application: { id: `app_${n}`, name: `Shop ${n}` }, endpoint: { id: `ep_${n}`, url } },
+  }));
+  await page.route("**/v1/failures", (route) => route.fulfill({ json: { data: [...ofShops, own], next_cursor: "next", searched_until: new Date() } }));
+  await page.route("**/v1/failures?cursor=next", (route) => route.fulfill({ json: { data: ofShops.slice(0, 1) } }));
+  const names = () => rows(page, "Failures").locator("td:first-child").allInnerTexts();
+  await follow(link(page, "Failures"));
+  assert.equal((await names()).length, 20);
+  assert.match((await names()).join(), /^http:[^,]*,Shop 499\s/);
+  await button(page, "Continue counting").click();
+  await see(page, "1 to 20 of 501.");
+  await follow(link(page, "Next page"));
+  await see(page, "21 to 40 of 501.");
+  assert.match((await names())[0], /^Shop 480\s/);
+  assert((await bounds(page.locator("h1"))).bottom > 0, "the next page begins at its top");
+});
+
 test("a destination shows its state, and can be paused, resumed and limited", async (t) => {
   const account = await createAccount(server);
   await account.send("delivered", `${url}/orders`);
@@ -313,6 +335,7 @@ test("a destination shows its state, and can be paused, resumed and limited", as
     await button(page, "Save limits").click();
   }
   await see(rows(page, "Destinations").filter({ hasText: "billing/eu" }), /Destination failing since .*HTTP 500/);
+  assert.doesNotMatch(await page.locator("main").innerText(), /includes rejections/);
   await button(page, `Pause ${url}`).click();
   await see(page, "No attempt starts until you resume it");
   await limit("2.5");
@@ -364,6 +387,37 @@ test("failing destinations come first, also from later pages, and updates keep t
   await page.clock.runFor(2000);
   await button(page, "Resume flow:c").waitFor();
   assert.deepEqual(await names(), ["flow:z", "flow:b", "flow:a", "flow:c"]);
+});
+
+test("destinations come in pages, all failing ones before the others, and none twice", async (t) => {
+  const account = await createAccount(server);
+  const keys = Array.from({ length: 50 }, (_, n) => (n < 25 ? `down-${n}` : `paused-${n}`));
+  await Promise.all(keys.map((key) =>
+    (key.startsWith("down") ? account.send("retrying", `${url}/500`, { flow_key: key, retry_delay: "3600000" }) : account.api("POST", `/v1/destinations/flow:${key}/pause`))));
+  const page = await openConsole(t, server, account.key, "/destinations?name=flow:");
+  const names = () => rows(page, "Destinations").getByRole("link").allTextContents();
+  const shown = await names();
+  assert.equal(shown.length, 20);
+  while (await link(page, "Next page").count() > 0) {
+    await follow(link(page, "Next page"));
+    shown.push(...await names());
+  }
+  assert.deepEqual(shown.slice(0, 25).filter((name) => !name.includes("down")), []);
+  assert.deepEqual(shown.toSorted(), keys.map((key) => `flow:${key}`).sort());
+});
+
+test("the company's failing host comes first, also if a hundred customers have longer queues", async (t) => {
+  const account = await createAccount(server);
+  await account.send("retrying", `${url}/500`, { retry_delay: "3600000" });
+  const page = await openConsole(t, server, account.key, "/deliveries");
+  const [own] = (await account.api("GET", "/v1/destinations")).data;
+  const data = Array.from({ length: 100 }, (_, n) => ({
+    ...own, destination: `flow:ep_${n}`, pending: 500,
+    customer: { application: { id: `app_${n}`, name: `Shop ${n}` }, endpoint: { id: `ep_${n}`, url } },
+  }));
+  await page.route(/\/v1\/destinations\?(?!.*prefix=)/, (route) => route.fulfill({ json: { data } }));
+  await follow(link(page, "Destinations"));
+  assert.match((await rows(page, "Destinations").locator("td:first-child").allInnerTexts()).join(), /^http:[^,]*,Shop 0\s/);
 });
 
 test("a destination that falls behind shows the command that raises its limit", async (t) => {

@@ -63,7 +63,7 @@ test("the portal offers only what the token's capabilities allow", async (t) => 
     [{ readOnly: true }, []],
     [only("ViewEndpointSecret"), ["Reveal secret"]],
     [only("ManageEndpointSecret"), ["Rotate secret"]],
-    [only("CreateAttempts"), ["Recover failed messages", "Replay messages", "Send test event", "Resend"]],
+    [only("CreateAttempts"), ["Replay", "Send test event"]],
     [only("ManageEndpoint"), ["Add endpoint", "Edit endpoint", "Disable endpoint",
       "Delete endpoint", "Add header", "Change", "Remove"]],
   ]) {

@@ -91,7 +91,7 @@ test("the list of endpoints takes two requests, however many rows it has", async
   assert.deepEqual([...requests].map((path) => path.replace(/^\/api\/v1\/app\/\w+/, "")).sort(), ["/conditions", "/endpoint"]);
 });
 
-test("a customer sees why messages failed, resends one and recovers the rest", async (t) => {
+test("a customer sees why messages failed, and replays one and then the rest", async (t) => {
   const { open, receiver, addEndpoint, send } = await newCustomer(server);
   const endpoint = await addEndpoint({ description: "Orders for the warehouse" });
   await addEndpoint({ url: `${receiver.url}/billing`, eventTypes: ["invoice.created"] });
@@ -114,12 +114,12 @@ test("a customer sees why messages failed, resends one and recovers the rest", a
   await see(page, /Next try in \d+ min/);
 
   receiver.respond = () => ({});
-  await press(page, /^Resend msg_/);
+  await press(page, /^Replay msg_/);
   await see(page, "Delivered");
   await follow(page, endpoint.url);
-  await press(page, "Recover failed messages");
+  await press(page, "Replay");
   await see(page, "1 message will be sent");
-  await press(page, "Recover");
+  await press(page, "Start replay");
   await rows(page, "Messages").getByText("Delivered").nth(2).waitFor();
   assert.deepEqual(receiver.requests.slice(3).map(({ headers }) => headers["webhook-id"]),
     failures.map(({ id }) => id));
@@ -130,17 +130,18 @@ test("a customer replays missed messages, follows the progress and cancels", asy
   await Promise.all(Array.from({ length: 200 }, () => send({}, 0)));
   const { id } = await addEndpoint({ throttleRate: 1 });
   const page = await open(t, `/endpoints/${id}`);
-  const tasks = rows(page, "Recoveries and replays");
-  await press(page, "Replay messages");
+  const tasks = rows(page, "Replays");
+  await press(page, "Replay");
+  await field(page, "Which messages").selectOption("Missed: never sent to this endpoint");
   await see(page, "200 messages will be sent");
   await checkView(page, "portal-replay");
-  await press(page, "Replay");
+  await press(page, "Start replay");
   await see(tasks, /\d+ of 200 queued for sending/);
   await see(tasks, /attempts? succeeded/);
-  await press(page, "Replay messages");
+  await press(page, "Replay");
   await field(page, "Which messages").selectOption("Sent before, even if they arrived");
   await see(page.getByRole("dialog"), /^\d+ messages? will be sent/);
-  await press(page, "Replay");
+  await press(page, "Start replay");
   await see(tasks, "Waiting for the one before");
   await checkView(page, "portal-tasks");
   await press(tasks.filter({ hasText: "Missed messages" }), "Cancel");
@@ -187,7 +188,7 @@ test("a customer sets headers, and disables and deletes an endpoint", async (t) 
 
   await press(page, "Disable endpoint");
   await press(page, "Disable");
-  await see(page, "disabled and receives nothing");
+  await see(page, "It receives nothing");
   await press(page, "Reveal secret");
   await see(page, "whsec_");
   await checkView(page, "portal-settings");
@@ -302,7 +303,7 @@ test("markup stays text, and long values fit", async (t) => {
   const page = await open(t);
   await page.setViewportSize({ width: 360, height: 740 });
   for (const [name, places] of [
-    ["Endpoints", 2], [url, 2], ["Attempts", 3], ["Settings", 3], ["Edit endpoint", 1],
+    ["Endpoints", 1], [url, 1], ["Attempts", 2], ["Settings", 2], ["Edit endpoint", 1],
     ["Event catalog", 1], [eventType, 4], ["Messages", 0], [eventType, 3],
   ]) {
     await follow(page, name);

@@ -34,8 +34,10 @@ test("from the alert to the endpoint, its cause and its recovery", async (t) => 
   const page = await opened;
   const endpointPage = page.url();
   await see(page, "Acme Corp");
-  await see(page, /Failing since .*\d:\d\d.*, 5 messages waiting/);
-  await see(page, "HTTP 503 (Service Unavailable)");
+  await see(page, /Failing since .*\d:\d\d/);
+  await see(page, /HTTP 503 \(Service Unavailable\).*5 messages waiting/);
+  const banner = await page.locator(".condition").innerText();
+  assert.deepEqual(banner.match(/Service Unavailable|5 messages/g), ["Service Unavailable", "5 messages"], "it says each once");
   await checkView(page, "console-endpoint-failing");
 
   // The lists of all accounts name it too, and lead to the same page.
@@ -48,9 +50,9 @@ test("from the alert to the endpoint, its cause and its recovery", async (t) => 
   }
 
   receiver.respond = () => ({});
-  await step(() => button(page, "Replay failed messages").click());
-  await see(page.getByRole("dialog"), "5 messages will be sent");
   await step(() => button(page, "Replay").click());
+  await see(page.getByRole("dialog"), "5 messages will be sent");
+  await step(() => button(page, "Start replay").click());
   await see(page, /^Healthy$/);
   await until("all messages", async () => (await api("GET", "/v1/deliveries?status=delivered")).data.length === 5);
 });

@@ -338,7 +338,7 @@ test("no view, dialog or error says Svix", async (t) => {
     await check(route);
   }
   await page.goto(`/console/portal/endpoints/${id}/settings`);
-  for (const name of [/^Recover/, /^Replay/, "Send test event", "Rotate secret", "Add header", "Disable endpoint", "Delete endpoint"]) {
+  for (const name of [/^Replay/, "Send test event", "Rotate secret", "Add header", "Disable endpoint", "Delete endpoint"]) {
     await press(page, name);
     await page.getByRole("dialog").waitFor();
     await check(String(name));

@@ -22,7 +22,7 @@ async function showOnly(page, status) {
   await loaded(page);
 }
 
-test("a customer sees the outage, and recovers its 60 messages", async (t) => {
+test("a customer sees the outage, and replays its 60 messages", async (t) => {
   const { open, receiver, api, addEndpoint, send } = await newCustomer(server);
   const endpoint = await addEndpoint({ description: "Orders for the warehouse", eventTypes: ["order.paid"] });
   await addEndpoint({ url: `${receiver.url}/billing`, eventTypes: ["invoice.created"] });
@@ -34,7 +34,8 @@ test("a customer sees the outage, and recovers its 60 messages", async (t) => {
   const page = await open(t);
   const row = rows(page, "Endpoints").filter({ hasText: endpoint.url });
   // The condition is raised a minute after the last success.
-  await see(row, /(Recent failure|Failing since .*\d:\d\d\s[AP]M), 60 messages waiting, next try in \d+ min/);
+  await see(row, /(Recent failure|Failing since .*\d:\d\d\s[AP]M)/);
+  await see(row, /^60 messages waiting, next try in \d+ min\.$/); // no comma is left beside the badge
   await row.getByRole("img", { name: /^Attempts per hour, with the last failure/ }).waitFor();
   await see(row, "61 attempts, 1.6% succeeded");
   await see(rows(page, "Endpoints").filter({ hasText: "/billing" }), "Healthy");
@@ -60,21 +61,22 @@ test("a customer sees the outage, and recovers its 60 messages", async (t) => {
 
   receiver.respond = () => ({});
   receiver.requests.length = 0;
-  const step = steps(t, "recover the messages", 3);
+  const step = steps(t, "replay the messages", 3);
   await step(() => follow(page, endpoint.url));
   await checkView(page, "portal-endpoint");
-  await step(() => press(page, "Recover failed messages"));
+  assert.doesNotMatch(await page.locator("main").innerText(), /recover|resend/i);
+  await step(() => press(page, "Replay"));
   await see(page.getByRole("dialog"), "60 messages will be sent.");
   await checkView(page, "portal-recover");
   assert.equal(receiver.requests.length, 0, "counting sends nothing");
-  await step(() => press(page, "Recover"));
-  await see(rows(page, "Recoveries and replays"), "60 of 60 queued for sending");
-  await see(rows(page, "Recoveries and replays"), "60 attempts succeeded, none failed");
+  await step(() => press(page, "Start replay"));
+  await see(rows(page, "Replays"), "60 of 60 queued for sending");
+  await see(rows(page, "Replays"), "60 attempts succeeded, none failed");
   await see(page, /^Healthy$/);
   assert.deepEqual(idsOf(receiver.requests), missed.map(({ id }) => id).sort());
 });
 
-test("messages that wait for a retry can be recovered after the endpoint works again", async (t) => {
+test("messages that wait for a retry can be replayed after the endpoint works again", async (t) => {
   const { open, receiver, addEndpoint, send } = await newCustomer(server);
   const { id } = await addEndpoint();
   receiver.respond = outage;
@@ -82,17 +84,17 @@ test("messages that wait for a retry can be recovered after the endpoint works a
   receiver.respond = () => ({});
   await send();
   const page = await open(t, `/endpoints/${id}`);
-  await see(page, /Healthy, 1 message waiting/);
-  await press(page, "Recover failed messages");
+  await see(page, /Healthy.*1 message waiting/);
+  await press(page, "Replay");
   await see(page, "1 message will be sent.");
-  await field(page, "Messages that failed").selectOption("Between dates");
-  await field(page.getByRole("dialog"), "From").fill("2020-01-01");
+  await field(page, "Period").selectOption("Between dates");
+  await field(page.getByRole("dialog"), "From").first().fill("2020-01-01");
   await see(page.getByRole("dialog"), "at most 14 days");
-  await field(page.getByRole("dialog"), "Until").fill("2020-01-02");
+  await field(page.getByRole("dialog"), "Until").first().fill("2020-01-02");
   await see(page, "This period has no such messages.");
-  await field(page, "Messages that failed").selectOption("Last hour");
+  await field(page, "Period").selectOption("Last hour");
   await see(page, "1 message will be sent.");
-  await press(page, "Recover");
+  await press(page, "Start replay");
   await until("the message", () => receiver.requests[2]);
   assert.deepEqual(idsOf(receiver.requests.slice(2)), [waiting.id]);
 });
@@ -124,7 +126,7 @@ test("messages say why they were not sent, and enabling an endpoint offers what 
   await press(page, "Enable");
   await see(page.getByRole("dialog"), "4 messages will be sent.");
   await press(page, "Not now");
-  await button(page, /^Send now/).click();
+  await button(page, /^Replay msg_/).click();
   await see(page, "HTTP 200");
   await page.goto(`/console/portal/messages/${unmatched.id}`);
   await press(page, "Send to an endpoint");
@@ -132,9 +134,10 @@ test("messages say why they were not sent, and enabling an endpoint offers what 
   await see(page, "HTTP 200");
 
   await follow(page, endpoint.url);
-  await press(page, "Replay messages");
-  await see(page, "2 messages will be sent.");
   await press(page, "Replay");
+  await field(page, "Which messages").selectOption("Missed: never sent to this endpoint");
+  await see(page, "2 messages will be sent.");
+  await press(page, "Start replay");
   await until("the missed messages", () => receiver.requests.length >= 5);
   assert.deepEqual(idsOf(receiver.requests), [refused, ...skipped, unmatched].map(({ id }) => id).sort());
 });
@@ -146,14 +149,14 @@ test("one step after enabling sends both the failed and the missed messages", as
   receiver.respond = () => ({ status: 410, headers: { "webhook-delivery": "disable, abort-message" } });
   const refused = await send();
   const page = await open(t, `/endpoints/${id}`);
-  await see(page, "was disabled because its receiver asked for that");
+  await see(page, "Its server asked for that");
   receiver.respond = () => ({});
   const skipped = await send({}, 0);
   await checkView(page, "portal-endpoint-disabled");
   const step = steps(t, "enable the endpoint and catch up", 2);
   await step(() => press(page, "Enable"));
   await see(page, "2 messages will be sent.");
-  await step(() => press(page, "Send"));
+  await step(() => press(page, "Start replay"));
   await until("both messages", () => receiver.requests.length >= 4);
   assert.deepEqual(idsOf(receiver.requests.slice(2)), [refused.id, skipped.id].sort());
 });

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { button, createAccount, follow, link, openConsole, replyByPath, rows, see } from "./harness/console.js";
+import { button, createAccount, follow, link, openConsole, replyByPath, rows, see, unfold } from "./harness/console.js";
 import { checkView, startReceiver, startServer, until } from "./harness/index.js";
 import { newCustomer } from "./portal-fixture.js";
 
@@ -54,9 +54,9 @@ test("a blocked endpoint never looks healthy, also after a test event, until sup
   await until("the test event", async () => (await customer.api("GET", `/attempt/msg/${ping}`)).data[0]?.status === 0);
 
   const portal = await customer.open(t);
-  await see(rows(portal, "Endpoints"), /Blocked since .*, 4 messages waiting/);
+  await see(rows(portal, "Endpoints"), /Blocked since .*4 messages waiting/);
   await checkView(portal, "portal-blocked-list");
-  await follow(link(portal, "Open endpoint"));
+  await follow(link(portal, endpoint.url));
   await see(box(portal, "endpoint_blocked"), "A failed message blocks the order.");
   assert.doesNotMatch(await portal.locator("main").innerText(), /Healthy|harepost /);
   await checkView(portal, "portal-blocked");
@@ -69,7 +69,7 @@ test("a blocked endpoint never looks healthy, also after a test event, until sup
   }
   await follow(link(page, "Overview"));
   await checkView(page, "overview-blocked");
-  await follow(link(box(page, "endpoint_blocked"), "Open endpoint"));
+  await follow(link(await unfold(box(page, "endpoint_blocked")), "Open endpoint"));
   await button(page, "Skip this message").click();
   await button(page, "Skip").click();
   await until("the waiting messages", () => customer.receiver.requests.length === 7);
@@ -88,7 +88,7 @@ test("an endpoint whose filter drops every message is not idle, until the filter
   await box(portal, "endpoint_filtered").waitFor();
   assert.doesNotMatch(await portal.locator("main").innerText(), /Idle|Nothing was sent/);
 
-  await follow(link(page, "Open endpoint"));
+  await follow(link(await unfold(box(page, "endpoint_filtered")), "Open endpoint"));
   await follow(link(page, "Open the filter"));
   await follow(link(page, "Advanced settings"));
   await button(page, "Remove the filter").click();
@@ -103,7 +103,7 @@ test("an endpoint that its receiver has disabled is enabled on its page", async 
   await customer.send();
   const page = await openConsole(t, server, account.key);
   await waitFor(page, "endpoint_disabled");
-  await follow(link(box(page, "endpoint_disabled"), "Open endpoint"));
+  await follow(link(await unfold(box(page, "endpoint_disabled")), "Open endpoint"));
   await button(box(page, "endpoint_disabled"), "Enable").click();
   await button(page, "Not now").click();
   await seeCleared(page, "endpoint_disabled");
@@ -121,10 +121,10 @@ test("a paused queue and a paused destination are notices, until they are resume
   assert.equal(await page.getByRole("alert").count(), 0);
   await checkView(page, "overview-notices");
 
-  await follow(link(page, "Open queue"));
+  await follow(link(await unfold(box(page, "queue_paused")), "Open queue"));
   await button(page, "Resume imports").click();
   await seeCleared(page, "queue_paused");
-  await follow(link(page, "Open destination"));
+  await follow(link(await unfold(box(page, "destination_paused")), "Open destination"));
   await button(page, "Resume flow:billing").click();
   await seeCleared(page, "destination_paused");
   await see(page, "Nothing is wrong");
@@ -140,7 +140,7 @@ test("a waiting delivery names the dead letter that blocks its key, and a purge 
   const page = await openConsole(t, server, account.key, `/deliveries/${waiting}`);
   await see(page, `The dead letter ${blocker} blocks it`);
   await follow(link(page, "Overview"));
-  await follow(link(box(page, "order_blocked"), "Open delivery"));
+  await follow(link(await unfold(box(page, "order_blocked")), "Open delivery"));
   await button(page, "Replay").waitFor();
   await checkView(page, "console-order-blocked");
   await button(page, "Purge").click();
@@ -150,20 +150,36 @@ test("a waiting delivery names the dead letter that blocks its key, and a purge 
   assert.deepEqual((await account.api("GET", "/v1/dead-letters")).data.map((delivery) => delivery.queue_id), [skipped]);
   await seeCleared(page, "order_blocked");
 
-  await follow(link(page, "Show dead letters"));
+  await follow(link(await unfold(box(page, "dead_letters")), "Show dead letters"));
   await button(page, "Purge").click();
   await button(page.getByRole("dialog"), "Purge").click();
   await seeCleared(page, "dead_letters");
+});
+
+test("one failing job is one line, which opens to the advice for its schedule and its dead letters", async (t) => {
+  const account = await createAccount(server);
+  const delivery = { max_attempts: 2, base_delay_ms: 100, jitter: "none" };
+  await account.api("PUT", "/v1/schedules/export", { cron: "0 0 29 2 *", send: { target: `${url}/500`, delivery } });
+  await account.api("POST", "/v1/schedules/export/run");
+  await until("three conditions", async () => (await account.api("GET", "/v1/conditions")).data.length === 3);
+  const page = await openConsole(t, server, account.key);
+  const line = page.getByRole("region", { name: "Conditions" }).locator("summary:visible");
+  assert.match(await line.textContent(), /^Destination failing .*HTTP 500.*Schedule failing Dead letters/);
+  await line.click();
+  await box(page, "schedule_failing").click();
+  await see(box(page, "schedule_failing"), "harepost schedules get export");
+  await see(box(page, "dead_letters"), "has 1 dead letter");
+  await checkView(page, "overview-one-cause");
 });
 
 test("the operator resumes a suspended account beside its condition", async (t) => {
   const account = await createAccount(server);
   await server.api("PATCH", `/v1/accounts/${account.id}`, { suspended: true }, server.adminToken);
   const own = await openConsole(t, server, account.key);
-  await box(own, "account_suspended").waitFor();
+  await unfold(box(own, "account_suspended"));
   assert.equal(await button(own, "Resume account").count(), 0);
   const page = await openConsole(t, server, server.adminToken);
-  await button(page, "Resume account").click();
+  await button(await unfold(box(page, "account_suspended")), "Resume account").click();
   await waitFor(page, "account_suspended", false);
 });
 
@@ -173,7 +189,7 @@ test("a missed run is on the overview, until support makes up for it", async (t)
   await waitFor(page, "schedule_missed");
   await planner.api("POST", "/v1/schedules/report/pause");
   await addGroup();
-  await follow(link(box(page, "schedule_missed"), "Open schedule"));
+  await follow(link(await unfold(box(page, "schedule_missed")), "Open schedule"));
   await see(box(page, "schedule_missed"), "The schedule report has missed");
   await checkView(page, "schedule-missed");
   await button(page, "Run now").click();

@@ -18,8 +18,8 @@ const recentJobs = 5;
 const kinds = { replay: "Replay", cancel: "Cancellation", change: "Change", purge: "Purge", expunge: "Expunge" };
 const messageReplays = {
   "endpoint.recover": "Replay of failed messages",
-  "endpoint.replay": "Replay of missing messages",
-  "endpoint.bulk-replay": "Bulk replay",
+  "endpoint.replay": "Replay of missed messages",
+  "endpoint.bulk-replay": "Replay of sent messages",
 };
 const states = {
   running: ["info", "Running"],
@@ -45,7 +45,7 @@ export async function purgeDialog(group) {
   }
   return formDialog({ title: `Purge ${count(matched, "dead letter")}?`, submit: "Purge", dismiss: "Keep", danger: true, onSubmit },
     groupFacts(group),
-    h("p", {}, "A purged delivery is deleted for good, with its payload and attempts. Deliveries that wait for it continue."));
+    h("p", {}, "A purged delivery is deleted permanently, with its payload and attempts. Deliveries that wait for it continue."));
 }
 
 /** Counts the dead letters of a group of failures, and asks for a rate. Resolves to true if started. */

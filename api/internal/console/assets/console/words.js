@@ -19,9 +19,9 @@ export function statusBadge(status) {
   return badge(...(statuses[status] ?? ["neutral", status]));
 }
 
-/** Returns what an error's message adds to resultName, which has the HTTP status already. */
+/** Shortens an error's message for a list. resultName has its HTTP status, and the attempt has its advice. */
 export function failureDetail(message) {
-  return message?.replace(/^\d{3}\b ?/, "");
+  return message?.replace(/^\d{3}\b ?/, "").split("; ")[0];
 }
 
 /**
@@ -49,7 +49,7 @@ export function waitingReason({ waiting_for: reason, held_by: heldBy, quota }) {
     proxy: "The server's forward proxy is down, or rejects its credentials.",
     resolver: "The server's DNS resolver is down.",
     sockets: "The server has run out of open files or local ports.",
-    copy: "The server is a copy, which sends nothing.",
+    copy: "This restored server does not deliver until it is activated.",
   }[reason] ?? reason;
 }
 

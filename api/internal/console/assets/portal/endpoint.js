@@ -23,14 +23,13 @@ import { endpointName } from "./names.js";
 import { pager } from "./paging.js";
 import { backlogLoader, backlogTables } from "./polling/consumers.js";
 import { connectionCards } from "./polling/token.js";
-import { enableButton, recoverDialog, replayDialog, resendButton } from "./resend.js";
+import { enableButton, replayButton, replayDialog } from "./resend.js";
 import { restrictionCard } from "./restriction.js";
 import { secretCard } from "./secret.js";
 import { settingsCard, stopCard } from "./settings.js";
 import { deliveryStatus } from "./status.js";
 import { loadTasks, taskTable } from "./tasks.js";
 import { testEventDialog } from "./test-event.js";
-import { worded } from "./wording.js";
 
 const advice = "A message appears here as soon as the sender creates it for this endpoint.";
 
@@ -42,10 +41,10 @@ async function loadEndpoint(id) {
 
 /** Says what the endpoint's plain state means for its messages, and what helps. */
 function consequence({ state, lastSuccessAt, waitingFor }) {
-  const mayRecover = may("CreateAttempts");
+  const mayReplay = may("CreateAttempts");
   switch (state) {
     case "disabled":
-      return ["This endpoint is disabled and receives nothing. ", mayRecover && "Once it is enabled, you can send what it missed."];
+      return ["It receives nothing. ", mayReplay && "Once it is enabled, you can replay what it missed."];
     case "paused":
       return "Its messages wait until the sender resumes it.";
     case "idle":
@@ -54,14 +53,14 @@ function consequence({ state, lastSuccessAt, waitingFor }) {
       return null;
     default:
       return ["Last success: ", time(lastSuccessAt, shortTime) ?? "none yet", ".",
-        waitingFor === "due" && mayRecover && worded(" Recover the messages that wait for a retry to get them now.")];
+        waitingFor === "due" && mayReplay && " Replay the messages that wait for a retry to get them now."];
   }
 }
 
 /** Is consequence for a polling endpoint. */
 function pollingConsequence({ state, lastSuccessAt }) {
   return state === "disabled"
-    ? "This endpoint is disabled and gets no new messages."
+    ? "It gets no new messages."
     : ["Last confirmation by a consumer: ", time(lastSuccessAt, shortTime) ?? "none yet", "."];
 }
 
@@ -72,24 +71,31 @@ function stepLink({ id }, { kind }) {
   return kind === "certificate_expiring" && link(path`/endpoints/${id}/advanced`, "Show certificates", style);
 }
 
+/** The kinds of conditions whose cause the endpoint's health gives too, with a link to the attempt. */
+const kindsInHealth = ["endpoint_failing", "endpoint_blocked", "endpoint_disabled"];
+
 /** Shows the endpoint's conditions, or its plain state. The first box also has the facts about its messages. */
 function stateBoxes(endpoint, first) {
   const { health, conditions } = endpoint;
   const plain = plainState(endpoint, health.state, conditions);
-  const isOfCertificate = ({ kind }) => kind === "certificate_expiring";
-  const own = ofEndpoint(conditions, endpoint).toSorted((a, b) => isOfCertificate(a) - isOfCertificate(b));
+  const isInHealth = ({ kind }) => kindsInHealth.includes(kind);
+  const own = ofEndpoint(conditions, endpoint).toSorted((a, b) => isInHealth(b) - isInHealth(a));
   const reason = stateReason(endpoint, true);
-  const detail = [reason && h("p", {}, reason, " ", remedies[health.cause?.error]), first];
+  const sentences = [reason, backlog(health), remedies[health.cause?.error]].filter(Boolean);
+  const facts = first || (sentences.length > 0 && h("p", {}, sentences.map((sentence) => [sentence, " "])));
   const enable = endpoint.disabled && may("ManageEndpoint") && enableButton(endpoint);
+  function explanation(condition) {
+    if (condition.kind === "destination_paused") return null; // its cause counts the waiting messages
+    return isInHealth(condition) && (first || reason) ? facts : [h("p", {}, condition.cause), facts];
+  }
   return [
     failureNotice(conditions),
     plain && h("div", { class: `notice stack tight ${plain[0]}` },
-      h("p", { class: "state" }, badge(...plain), backlog(health)),
-      detail,
-      h("p", {}, endpoint.polling ? pollingConsequence(health) : consequence(health)),
+      h("p", { class: "state" }, badge(...plain), " ", endpoint.polling ? pollingConsequence(health) : consequence(health)),
+      facts,
       enable && h("div", {}, enable)),
     own.map((condition, i) => conditionBox(condition, {
-      ...(i === 0 && !plain && { facts: backlog(health), detail }),
+      explanation: i === 0 && !plain && explanation(condition),
       actions: condition.kind === "endpoint_disabled" ? enable : stepLink(endpoint, condition),
     })),
   ];
@@ -98,18 +104,15 @@ function stateBoxes(endpoint, first) {
 /** The top of each tab. first describes the message that holds up an order. */
 function heading(endpoint, tab, first) {
   const route = path`/endpoints/${endpoint.id}`;
-  const shouldRecover = endpoint.health.state === "failing";
+  const shouldReplay = endpoint.health.state === "failing";
   return [
     pageHeader(endpointName(endpoint), {
       back: { href: href("/"), label: "All endpoints" },
       description: endpoint.description,
       actions: may("CreateAttempts") && !endpoint.disabled && [
-        !endpoint.polling && [
-          button(worded("Recover failed messages"), () => recoverDialog(endpoint), { class: shouldRecover && "primary" }),
-          button("Replay messages", () => replayDialog(endpoint)),
-        ],
+        !endpoint.polling && button("Replay", () => replayDialog(endpoint), { class: shouldReplay && "primary" }),
         may("SendTestEvents") &&
-          button("Send test event", () => testEventDialog(endpoint), { class: !shouldRecover && "primary" }),
+          button("Send test event", () => testEventDialog(endpoint), { class: !shouldReplay && "primary" }),
       ],
     }),
     stateBoxes(endpoint, first),
@@ -131,7 +134,7 @@ function messageTable(endpoint, page, query) {
     columns: [
       ...messageColumns,
       { title: "Status", cell: (message) => deliveryStatus(message, endpoint) },
-      { title: "Actions", class: "actions", cell: (m) => resendButton(m, endpoint) },
+      { title: "Actions", class: "actions", cell: (m) => replayButton(m, endpoint) },
     ],
     empty: nothingFound(query, "messages", advice),
   });

@@ -86,16 +86,16 @@ export function plainState(endpoint, state, list) {
  */
 export function stateBadges(endpoint, state, list) {
   const plain = plainState(endpoint, state, list);
-  return [...ofEndpoint(list, endpoint).map(conditionLine), ...(plain ? [badge(...plain)] : [])].map((part, i) => [i > 0 && ", ", part]);
+  return [...ofEndpoint(list, endpoint).map(conditionLine), ...(plain ? [badge(...plain)] : [])].map((part) => h("div", {}, part));
 }
 
 /**
- * Continues a state with words such as ", 60 messages waiting, next try in 12 s".
+ * Returns a sentence such as "60 messages waiting, next try in 12 s.", if any message waits.
  * @param {Health} health
  */
 export function backlog({ state, waiting, nextAttemptAt }) {
   const isStopped = state === "disabled" || state === "paused";
-  return waiting > 0 && [`, ${count(waiting, "message")} waiting`, nextAttemptAt && !isStopped && [", next try ", countdown(nextAttemptAt)]];
+  return waiting > 0 && [`${count(waiting, "message")} waiting`, nextAttemptAt && !isStopped && [", next try ", countdown(nextAttemptAt)], "."];
 }
 
 /**
@@ -142,15 +142,17 @@ export function dayCell({ lastDay }) {
 }
 
 /**
- * The last day as a chart, and as a table.
+ * The last day in words, and as a chart and a table if several hours had attempts.
  * @param {Health} health
  */
 export function dayCard({ lastDay }) {
   if (!lastDay) return null;
   const summary = daySummary(lastDay);
+  if (!summary) return null;
+  if (lastDay.filter((hour) => hour.success + hour.fail > 0).length === 1) return h("p", { class: "muted" }, `Last 24 hours: ${summary}.`);
   /** @param {"success" | "fail"} field */
   const figure = (field) => (/** @type {Hour} */ hour) => number(hour[field]);
-  return card({ title: "Last 24 hours", description: summary ?? "No attempts" }, summary && [
+  return card({ title: "Last 24 hours", description: summary },
     barChart("Attempts per hour", lastDay, series),
     h("details", {},
       h("summary", {}, "Show as a table"),
@@ -163,6 +165,5 @@ export function dayCard({ lastDay }) {
           { title: "Succeeded", class: "number", cell: figure("success") },
           { title: "Failed", class: "number", cell: figure("fail") },
         ],
-      })),
-  ]);
+      })));
 }

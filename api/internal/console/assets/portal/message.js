@@ -15,9 +15,8 @@ import { endpointLink, endpointName, messageName } from "./names.js";
 import { pager } from "./paging.js";
 import { receiptLog } from "./polling/receipts.js";
 import { loadRequest, receivedBody, receivedHead } from "./received.js";
-import { enableButton, resendButton, sendToDialog } from "./resend.js";
+import { enableButton, replayButton, sendToDialog } from "./resend.js";
 import { explainDelivery, failed, messageStatus } from "./status.js";
-import { worded } from "./wording.js";
 
 const limit = 50;
 
@@ -40,7 +39,7 @@ function receivedCard({ request, test }) {
 function payloadCard(message) {
   if (message.request) return card({ title: "Payload" }, receivedBody(message.request));
   const reason = !may("ViewPayloads") ? "Your access does not include payloads."
-    : isExpired(message) && worded("The payload has expired or was deleted, so the message cannot be resent.");
+    : isExpired(message) && "The payload has expired or was deleted, so the message cannot be replayed.";
   return reason ? card({ title: "Payload" }, h("p", {}, reason)) : jsonCard("Payload", message.payload);
 }
 
@@ -99,7 +98,7 @@ function actions(message, endpoint) {
   if (endpoint.disabled) {
     return [badge("neutral", "Endpoint disabled"), may("ManageEndpoint") && enableButton(endpoint)];
   }
-  return !isExpired(message) && resendButton(message, endpoint, endpoint.skipped ? "Send now" : "Resend");
+  return !isExpired(message) && replayButton(message, endpoint);
 }
 
 /** Shows what has become of the message at an endpoint, which has the fields of its status too. */
@@ -153,7 +152,7 @@ export async function messageView({ params: { id }, query, signal }) {
       receipts.load(),
     ]),
     render([[message], current, page], refresh) {
-      patch(status, messageStatus(current));
+      patch(status, messageStatus(current, { withWait: false })); // each endpoint's section has its own
       patch(warning, current.delivery?.status === "unmatched" && unmatchedNotice(message, current.delivery));
       return [
         !query.iterator && receipts.show(),

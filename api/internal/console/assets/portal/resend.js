@@ -1,9 +1,9 @@
-// Sends messages again: a single one, or many at an endpoint.
+// Replays messages: a single one, or many at an endpoint. Only the API's routes say resend and recover.
 
 import { path } from "../shared/api.js";
 import { formDialog } from "../shared/dialog.js";
 import { fill, h } from "../shared/dom.js";
-import { select } from "../shared/form.js";
+import { onlyIf, select } from "../shared/form.js";
 import { count } from "../shared/format.js";
 import { rangeField, readRange } from "../shared/range.js";
 import { navigate, reload } from "../shared/router.js";
@@ -12,7 +12,6 @@ import { button, notice, toast } from "../shared/widgets.js";
 import { app, may } from "./context.js";
 import { href } from "./links.js";
 import { endpointName } from "./names.js";
-import { worded } from "./wording.js";
 
 /** @typedef {{route: string, since?: string, until?: string}} Selection The request of a task. */
 
@@ -24,13 +23,13 @@ const maxCountRequests = 10;
 
 const resend = (message, endpointID) => app.post(path`/msg/${message.id}/endpoint/${endpointID}/resend`);
 
-/** A button that resends a message, if that is possible. */
-export function resendButton(message, endpoint, label = "Resend") {
+/** A button that replays a message, if that is possible. */
+export function replayButton(message, endpoint) {
   if (!may("CreateAttempts") || endpoint.disabled || endpoint.polling) return null;
-  return button(worded(label), async () => {
+  return button("Replay", async () => {
     await resend(message, endpoint.id);
-    toast("The message is being sent.");
-  }, { class: "small", "aria-label": `${worded(label)} ${message.id} to ${endpointName(endpoint)}` });
+    toast("The message is being replayed.");
+  }, { class: "small", "aria-label": `Replay ${message.id} to ${endpointName(endpoint)}` });
 }
 
 /** Asks for one of the newest endpoints, and sends it a message that its filters left out. */
@@ -137,37 +136,29 @@ async function taskDialog(endpoint, { initial, selections, optional, ...dialog }
 
   await recount(initial);
   if (optional && counted && isNothing(counted)) return;
-  if (!(await formDialog({ ...dialog, onSubmit }, h("div", { class: "stack", oninput }, fields), summary))) return;
+  if (!(await formDialog({ ...dialog, submit: "Start replay", onSubmit }, h("div", { class: "stack", oninput }, fields), summary))) return;
   await navigate(href(path`/endpoints/${endpoint.id}`));
-  toast("Sending has started. It continues if you close this page.");
+  toast("The replay has started. It continues if you close this page.");
 }
 
-/** Resends the messages that have failed, by default since the endpoint began to fail. */
-export function recoverDialog(endpoint) {
-  const { failingSince, waiting } = endpoint.health;
-  // After a success the endpoint is not failing, but older messages may still wait for a retry.
-  const initial = { since: failingSince || waiting > 0 ? recoveryStart(failingSince) : "24h" };
-  const selections = (range) => [{ ...range, route: "recover" }];
-  return taskDialog(endpoint, { title: worded("Recover failed messages"), submit: worded("Recover"), initial, selections },
-    h("p", {}, "Each message that failed and has never arrived is sent now, even if it waits for a ",
-      "retry, so repair the server first.",
-      waiting > 0 && " Those that wait for their first attempt follow by themselves."),
-    rangeField("Messages that failed", initial, { required: true, maxDays: maxRecoveryDays }));
-}
-
-/** Sends the messages of a period that were missed, or else those that were sent. */
+/** Asks which messages to replay. It proposes those that have failed since the endpoint began to fail. */
 export function replayDialog(endpoint) {
+  const { failingSince, waiting } = endpoint.health;
   const options = [
+    ["recover", "Failed: attempted, but never arrived"],
     ["replay-missing", "Missed: never sent to this endpoint"],
     ["bulk-replay", "Sent before, even if they arrived"],
   ];
-  const initial = { route: "replay-missing", since: "24h" };
-  const selections = (values) => [values];
-  return taskDialog(endpoint, { title: "Replay messages", submit: "Replay", initial, selections },
-    h("p", {}, "Each message is sent once. An endpoint misses the messages that are created ",
-      "before it is added, or while it is disabled."),
+  // After a success the endpoint is not failing, but older messages may still wait for a retry.
+  const initial = { route: "recover", since: failingSince || waiting > 0 ? recoveryStart(failingSince) : "24h" };
+  return taskDialog(endpoint, { title: "Replay messages", initial, selections: (values) => [values] },
     select("Which messages", { name: "route", value: initial.route, options }),
-    rangeField("Created", initial, { required: true }));
+    onlyIf(({ route }) => route === "recover",
+      h("small", {}, "Repair the receiver first: they are sent now, even if a retry is planned."),
+      rangeField("Period", initial, { required: true, maxDays: maxRecoveryDays })),
+    onlyIf(({ route }) => route === "replay-missing",
+      h("small", {}, "An endpoint misses the messages that are created before it is added, or while it is disabled.")),
+    onlyIf(({ route }) => route !== "recover", rangeField("Created", { since: "24h" }, { required: true })));
 }
 
 /** Offers the messages that have not reached an endpoint since it last worked. */
@@ -176,9 +167,9 @@ function catchUpDialog(endpoint, lastSuccessAt) {
   const selections = () =>
     [{ route: "recover", since: recoveryStart(since) }, { route: "replay-missing", since }];
   return taskDialog(endpoint,
-    { title: "Send what it missed?", submit: "Send", dismiss: "Not now", initial: {}, selections, optional: true },
+    { title: "Replay what it missed?", dismiss: "Not now", initial: {}, selections, optional: true },
     h("p", {}, "The endpoint is enabled. Since ", time(since, shortTime), ", some messages have failed ",
-      worded("or were accepted while it was disabled. You can also recover and replay them later.")));
+      "or were accepted while it was disabled. You can also replay them later."));
 }
 
 /** The button that enables a disabled endpoint, and then offers what it has missed. */

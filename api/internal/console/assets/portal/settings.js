@@ -33,7 +33,7 @@ async function disable({ id, polling }) {
     title: "Disable this endpoint?", submit: "Disable", danger: true,
     onSubmit: () => app.patch(path`/endpoint/${id}`, { disabled: true }),
   }, h("p", {}, "It receives nothing until you enable it again. ",
-    polling ? "Its consumers never get the messages of that time." : "You can then send the messages that it has missed."));
+    polling ? "Its consumers never get the messages of that time." : "You can then replay the messages that it has missed."));
   if (!done) return;
   await reload();
   toast("The endpoint is disabled.");

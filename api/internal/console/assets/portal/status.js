@@ -34,7 +34,7 @@ const reasons = {
   proxy: "The sender has a network problem",
   resolver: "The sender has a network problem",
   sockets: "The sender has a network problem",
-  copy: "This server is a copy, which sends nothing",
+  copy: "This restored server does not deliver",
 };
 
 /** Returns the tone and name of a message's status at one endpoint, and the lines that explain it. */
@@ -59,7 +59,7 @@ export function deliveryStatus(delivery, endpoint) {
 }
 
 /** Shows the status of a message that was read with with_status. Release 0.2.0 reports none. */
-export function messageStatus({ delivery }) {
+export function messageStatus({ delivery }, { withWait = true } = {}) {
   if (!delivery) return h("span", { class: "muted" }, "Unknown");
   const { status, counts, nextAttemptAt, waitingFor } = delivery;
   const words = { delivered: "delivered", pending: "pending", failed: "failed", skipped: "not\u00a0sent" };
@@ -68,7 +68,7 @@ export function messageStatus({ delivery }) {
     badge(...messageStatuses[status]),
     parts.length > 1 &&
       h("small", {}, "Endpoints: ", parts.map(([name, word]) => `${number(counts[name])}\u00a0${word}`).join(", ")),
-    nextAttemptAt && waitingFor !== "order" && h("small", {}, "Next try ", countdown(nextAttemptAt)),
-    reasons[waitingFor] && h("small", {}, reasons[waitingFor]),
+    withWait && nextAttemptAt && waitingFor !== "order" && h("small", {}, "Next try ", countdown(nextAttemptAt)),
+    withWait && reasons[waitingFor] && h("small", {}, reasons[waitingFor]),
   ];
 }

@@ -1,4 +1,4 @@
-// The recoveries and replays of an endpoint: their progress, and canceling them.
+// The replays of an endpoint: their progress, and canceling them.
 
 import { path } from "../shared/api.js";
 import { h } from "../shared/dom.js";
@@ -9,7 +9,6 @@ import { badge, button, toast } from "../shared/widgets.js";
 import { api, app, may } from "./context.js";
 import { href } from "./links.js";
 import { failed } from "./status.js";
-import { worded } from "./wording.js";
 
 /**
  * @typedef {object} Task
@@ -70,7 +69,7 @@ function progress({ status, data }) {
       h("progress", { "aria-label": "Progress", max: matched, value: sent + skipped }),
     h("small", {}, `${number(sent)} of ${number(matched)} queued for sending`,
       skipped > 0 && `, ${number(skipped)} skipped: already on their way, delivered or without a payload`,
-      data.throttled && ". Slowed down, because many messages were sent again lately. " +
+      data.throttled && ". Slowed down, because many messages were replayed lately. " +
         "If your endpoint fails, repair it: failed messages then continue within minutes, " +
         "or sooner after a test event. Otherwise ask the sender to do this for you."),
   ];
@@ -101,9 +100,9 @@ export function taskTable(tasks, refresh) {
       await refresh();
     }, { class: "small danger" });
   return tasks.length > 0 && [
-    h("h2", {}, worded("Recoveries and replays")),
+    h("h2", {}, "Replays"),
     table({
-      label: worded("Recoveries and replays"),
+      label: "Replays",
       rows: tasks,
       key: (task) => task.id,
       columns: [

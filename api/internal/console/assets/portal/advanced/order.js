@@ -12,9 +12,8 @@ import { button, card, toast } from "../../shared/widgets.js";
 import { app, may } from "../context.js";
 import { href } from "../links.js";
 import { typeLabel } from "../names.js";
-import { resendButton } from "../resend.js";
+import { replayButton } from "../resend.js";
 import { afterDialog, routeOf } from "./setting.js";
-import { worded } from "../wording.js";
 
 /**
  * @typedef {import("./setting.js").Endpoint} Endpoint
@@ -51,7 +50,7 @@ function edit(endpoint, order) {
     }),
     onlyIf(({ ordered }) => Boolean(ordered), select("When a message has no retry left", {
       name: "onFailure", value: order.onFailure,
-      options: [["block", worded("Wait until it is resent or skipped")], ["skip", "Continue with the next message"]],
+      options: [["block", "Wait until it is replayed or skipped"], ["skip", "Continue with the next message"]],
     }))), "The setting is saved.");
 }
 
@@ -66,7 +65,7 @@ async function skip(endpoint, { msgId }, refresh) {
     throw error;
   });
   const done = await formDialog({ title: "Skip this message?", submit: "Skip", danger: true, onSubmit },
-    h("p", {}, "The later messages are sent without ", h("code", {}, msgId), worded(". It stays failed. If you resend it, it arrives after them.")));
+    h("p", {}, "The later messages are sent without ", h("code", {}, msgId), ". It stays failed. If you replay it, it arrives after them."));
   await refresh();
   if (done) toast("The message is skipped.");
 }
@@ -78,7 +77,7 @@ function describeError(error) {
 }
 
 /**
- * Says which message holds up the others, and offers to retry or skip it. It is null unless one has failed.
+ * Says which message holds up the others, and offers to replay or skip it. It is null unless one has failed.
  * @param {Endpoint} endpoint
  * @param {Order} order
  * @param {() => Promise<void>} refresh
@@ -95,7 +94,7 @@ export function firstInLine(endpoint, { first, waiting, waitingExact }, refresh)
       first.error && `, the last with ${describeError(first.error)}`, ". ",
       isFailed ? "No retry is planned." : first.nextAttempt && ["Next try ", countdown(first.nextAttempt), "."]),
     h("div", { class: "row" },
-      resendButton({ id: first.msgId }, endpoint, "Retry now"),
+      replayButton({ id: first.msgId }, endpoint),
       may("SkipMessages") && button("Skip this message", () => skip(endpoint, first, refresh), { class: "small danger" })));
 }
 
