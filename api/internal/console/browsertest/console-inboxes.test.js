@@ -2,7 +2,9 @@ import assert from "node:assert/strict";
 import { createHmac } from "node:crypto";
 import { test } from "node:test";
 
-import { button, clipboard, createAccount, field, follow, link, openConsole, rows, see, seeRows, visit } from "./harness/console.js";
+import {
+  button, clipboard, createAccount, field, follow, link, openConsole, rows, see, seeRows, unfold, visit,
+} from "./harness/console.js";
 import { checkView, faultAt, MARKUP, screenshot, startReceiver, startServer, steps, until } from "./harness/index.js";
 
 const server = await startServer();
@@ -61,6 +63,10 @@ test("a user adds an inbox, learns why a request is refused, and sees the first 
   await see(page, "Delivered");
   assert.equal(await page.getByRole("alert").count(), 0);
   await see(page, "1 refusal and 1 duplicate");
+  await post(url, { id: "d-2" });
+  await update(page);
+  await seeRows(page, "Messages", 2);
+  assert.deepEqual(await page.locator("main h2").allTextContents(), ["Accepted requests", "Requests that made no message", "URL", "Secret"]);
   await checkView(page, "inbox-received");
 
   await follow(rows(page, "Duplicates and handshakes").getByRole("link"));
@@ -150,7 +156,7 @@ test("conditions, search, the audit trail and an application's links lead to the
   assert.deepEqual((await account.api("GET", `/v1/conditions?app_id=${quiet.id}`)).data, []);
   const page = await openConsole(t, server, account.key);
   const at = () => new URL(page.url()).pathname;
-  await follow(link(page, "Open inbox").first());
+  await follow(link(await unfold(page.locator("[data-kind=inbox_refusing]")), "Open inbox"));
   for (const title of ["Inbox refuses requests", "Webhooks not received"]) await see(page.locator(".condition"), title);
   await screenshot(page, "inbox-refusing");
   await button(page, "Clear requests").click();
@@ -187,7 +193,7 @@ test("a read key without payloads sees reasons and consumers, but no URL, body, 
   page.on("response", (response) => response.ok() || refused.push(response.url()));
   for (const [route, expected] of [
     ["", /GitHub/],
-    ["/github-live", /does not include the URL.*signature in X-Hub-Signature-256 does not match.*does not include its headers/s],
+    ["/github-live", /signature in X-Hub-Signature-256 does not match.*does not include its headers.*does not include the URL/s],
     ["/github-live/details", /GitHub/],
     ["/github-live/messages/d-1", /does not include payloads.*Not confirmed ann/s],
     ["/github-live/endpoints/laptop", /ann.*1 message.*needs access to payloads/s],

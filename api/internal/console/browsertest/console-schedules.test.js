@@ -41,6 +41,7 @@ test("a schedule is created with a preview, run, paused, found and deleted", asy
   await field(page, "ID").fill("taken");
   await field(page, "Description").fill(MARKUP);
   await field(page, "Target URL").fill("ftp://example.com");
+  await field(page, "Timeout (s)").fill("120");
   await field(page, "Body").fill('{"kind":"leap"}');
   await button(page, "Create").click();
   await seeError(page, "ID", "exists already");
@@ -52,7 +53,7 @@ test("a schedule is created with a preview, run, paused, found and deleted", asy
   await button(page, "Create").click();
   await see(page, "It has not run yet");
   await see(page, "It runs at 09:30, on the 29th of the month, in February, Asia/Tokyo.");
-  await see(page, "To raise it, edit delivery.timeout_ms");
+  await see(page, /^Timeout2\smin$/);
   await screenshot(page, "schedule-new");
 
   await button(page, "Run now").click();

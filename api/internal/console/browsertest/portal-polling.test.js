@@ -66,12 +66,13 @@ async function whileRunning(t, language, code, env, check) {
 test("a customer polls instead, and each program reads and confirms messages with the shown token", async (t) => {
   const { open, send, api } = await newCustomer(server);
   const page = await open(t, "/endpoints/new");
+  assert.equal(await page.locator("main input").first().getAttribute("name"), "url", "the common case comes first");
   await field(page, "Poll instead").check();
   for (const label of ["Endpoint URL", "Rate limit"]) assert(await field(page, label).isHidden(), label);
   await screenshot(page, "polling-new");
   await press(page, "Add endpoint");
   const env = { POLL_TOKEN: await reveal(page, "token"), AUTOCONFIG_TOKEN: await reveal(page, "AutoConfig token") };
-  assert.doesNotMatch(await page.locator("main").innerText(), /Signing secret|Custom headers|Rate limit|Attempts|Recover|Replay/);
+  assert.doesNotMatch(await page.locator("main").innerText(), /Signing secret|Custom headers|Rate limit|Attempts|Replay/);
   await assertNoPlaceholder(page);
   await checkView(page, "polling-settings");
 
@@ -167,7 +168,7 @@ test("a polling endpoint is edited, disabled and deleted in the console, which n
   await check(`/apps/${id}`, "Polling endpoint erp");
   await screenshot(page, "polling-list");
   await check(`/apps/${id}/messages/${skipped.id}`, "Accepted while this endpoint was disabled");
-  assert.equal(await page.getByText("Send now").count(), 0);
+  assert.equal(await page.getByRole("button", { name: /^Replay/ }).count(), 0);
   await check("/search?q=night", "Polling endpoint");
   await check("/search?q=invalid", "Nothing matches");
   await check("/", "Applications with the most messages");

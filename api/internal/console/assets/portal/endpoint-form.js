@@ -132,17 +132,16 @@ async function formView({ title, submit, cancelRoute, save }, endpoint) {
     input(labels[name], { name, value: endpoint[name], ...attributes });
   const ifCalled = (content) => onlyIf(({ polling }) => !polling && !endpoint.polling, content);
   return [header, form({ onSubmit, class: "card stack endpoint-form" },
-    endpoint.id
-      ? !endpoint.polling && restrictionWarning(endpoint, "Changing the URL")
-      : checkbox("Poll instead", {
-        name: "polling", hint: "A program fetches the messages with a token, so it needs no public address. This cannot be changed later.",
-      }),
+    endpoint.id && !endpoint.polling && restrictionWarning(endpoint, "Changing the URL"),
     ifCalled(field("url", {
       // The type "url" would refuse pasted links, which the server can read.
       inputmode: "url", autocapitalize: "off",
       required: true, placeholder: "https://example.com/webhooks",
       hint: `${isSender ? "" : "Its address must be public. "}It receives POST requests, and must respond with a 2xx status.`,
     })),
+    !endpoint.id && checkbox("Poll instead", {
+      name: "polling", hint: "A program fetches the messages with a token, so it needs no public address. This cannot be changed later.",
+    }),
     field("description", { hint: "Optional. What the endpoint is for." }),
     await selectionFields(endpoint),
     ifCalled(field("throttleRate", {

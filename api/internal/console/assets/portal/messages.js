@@ -33,7 +33,8 @@ export const messageColumns = [
   { title: "Created", cell: (m) => time(m.timestamp) },
 ];
 
-function messageTable(rows, nothing) {
+/** Lists messages that were read with their status. */
+export function messageTable(rows, nothing) {
   const columns = [...messageColumns, { title: "Status", cell: messageStatus }];
   return table({ label: "Messages", rows, key: (message) => message.id, columns, empty: nothing });
 }

@@ -15,7 +15,7 @@ import { needsNewLeader } from "../old-leader.js";
 import { api, fanOut, may } from "../session.js";
 import { inboxesView, newInboxView } from "./list.js";
 import { loadProviders, providerOf } from "./providers.js";
-import { arrival, journalCard } from "./requests.js";
+import { acceptedCard, arrival, journalCard } from "./requests.js";
 import { inboxSettingsView, secretCard } from "./settings.js";
 
 /**
@@ -37,7 +37,7 @@ import { inboxSettingsView, secretCard } from "./settings.js";
  * @property {string} createdAt
  */
 
-/** How many messages are read to find the last received one. Test events may be newer. */
+/** How many messages are read to find the last received ones. Test events may be newer. */
 const maxExamined = 16;
 
 /**
@@ -77,6 +77,13 @@ async function overviewView({ signal }, customer) {
     load: () => loadOverview(id),
     render([inbox, journal, messages, endpoints, conditions]) {
       const provider = providerOf(providers, inbox);
+      const received = messages.data.filter(({ test }) => !test);
+      const setup = [urlCard(inbox, provider), secretCard(inbox, provider)];
+      const requests = [
+        h("div", { class: "stack tight", role: "status", "data-key": "arrival" }, arrival(journal, received[0])),
+        acceptedCard(received),
+        journalCard(id, journal),
+      ];
       return [
         failureNotice(conditions),
         h("div", { class: "stack tight", "data-key": "conditions" },
@@ -84,10 +91,7 @@ async function overviewView({ signal }, customer) {
           inbox.warnings && notice("warn", h("div", { class: "stack tight" }, inbox.warnings.map((text) => h("p", {}, sentence(text))))),
           endpoints.data.length === 0 && notice("info", h("span", {}, "It has no endpoint, so it only stores what arrives."),
             may("full") && link("/endpoints/new", "Add endpoint", { class: "button small" }))),
-        urlCard(inbox, provider),
-        secretCard(inbox, provider),
-        h("div", { class: "stack tight", role: "status", "data-key": "arrival" }, arrival(journal, messages.data.find(({ test }) => !test))),
-        journalCard(id, journal),
+        received.length > 0 ? [requests, setup] : [setup, requests],
       ];
     },
   });

@@ -1,18 +1,17 @@
-// What has arrived at an inbox: its last request, and those that made no message.
+// What has arrived at an inbox: its newest messages, and the requests that made none.
 
 import { afterDialog } from "../../portal/advanced/setting.js";
 import { sentence } from "../../portal/fields.js";
 import { link } from "../../portal/links.js";
-import { messageLink } from "../../portal/names.js";
+import { messageTable } from "../../portal/messages.js";
 import { receivedHead } from "../../portal/received.js";
-import { messageStatus } from "../../portal/status.js";
 import { path } from "../../shared/api.js";
 import { formDialog } from "../../shared/dialog.js";
 import { h } from "../../shared/dom.js";
 import { bytes, count } from "../../shared/format.js";
 import { table } from "../../shared/table.js";
 import { time } from "../../shared/time.js";
-import { badge, button, card, codeBlock, facts, idText, notice } from "../../shared/widgets.js";
+import { badge, button, card, codeBlock, idText, notice } from "../../shared/widgets.js";
 import { fanOut, may, session } from "../session.js";
 
 /**
@@ -33,13 +32,14 @@ import { fanOut, may, session } from "../session.js";
  * @typedef {import("../../portal/names.js").Message & {timestamp: string, delivery: object}} Message
  */
 
+const maxAccepted = 5;
 const sampleBytes = 2048; // of a refused request's body
 
 /** @param {Entry} entry */
 const reasonOf = ({ reason }) => sentence(reason ?? "the server gave no reason");
 
 /**
- * Says what has become of the newest request, or that none has arrived.
+ * Says that the newest request was refused, or that none has arrived.
  * @param {Journal} journal
  * @param {Message} [message] The newest that was received.
  */
@@ -50,10 +50,16 @@ export function arrival({ data: [entry] }, message) {
     isRefused && notice("bad", h("strong", {}, "The last request was refused, at ", time(entry.timestamp), ". "), reasonOf(entry)),
     !message && !isRefused && notice("info", isNewest && entry.outcome === "handshake" && "The provider's handshake has succeeded. ",
       h("strong", {}, "Waiting for the first request…"), " Most providers can send a test event."),
-    message && h("div", { class: "card" }, facts([
-      ["Last message", messageLink(message)], ["Received", time(message.timestamp)], ["Status", messageStatus(message)],
-    ])),
   ];
+}
+
+/**
+ * The card with the newest accepted requests, if there are any.
+ * @param {Message[]} messages
+ */
+export function acceptedCard(messages) {
+  const actions = link("/messages", "Show all", { class: "button small" });
+  return messages.length > 0 && card({ title: "Accepted requests", actions }, messageTable(messages.slice(0, maxAccepted), null));
 }
 
 /** @param {Entry} entry */

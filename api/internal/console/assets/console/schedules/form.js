@@ -25,16 +25,22 @@ const sendNames = ["target", "method", "headers", "body", "queue", "credential",
 const settingNames = ["id", "description", "cron", "timezone"];
 
 const withFields = atField((name) => {
+  if (name === "delivery.timeout_ms") return "timeout";
   const [first] = name.split(".");
   return [...sendNames, ...settingNames].includes(first) ? first : "options";
 });
 
 /** @param {Schedule["send"]} send */
 function sendFields(send) {
-  const options = Object.fromEntries(Object.entries(send)
+  const { timeout_ms: timeoutMs, ...policy } = send.delivery ?? {};
+  const options = Object.fromEntries(Object.entries(send.delivery ? { ...send, delivery: policy } : send)
     .filter(([name, value]) => !sendNames.includes(name) && value?.length !== 0));
   return [
     input("Target URL", { name: "target", value: send.target, required: true, inputmode: "url", autocapitalize: "off" }),
+    input("Timeout (s)", {
+      name: "timeout", type: "number", min: 1, step: "any", value: timeoutMs && timeoutMs / 1000, required: Boolean(timeoutMs),
+      hint: ["A longer attempt fails, even if the job finishes.", !timeoutMs && " Empty means 15 minutes, or the schedule's interval if that is shorter."],
+    }),
     h("div", { class: "fields-row" },
       select("Method", { name: "method", value: send.method, options: methods.map((method) => [method, method]) }),
       input("Queue", { name: "queue", value: send.queue, placeholder: "none", autocapitalize: "off" }),
@@ -45,11 +51,11 @@ function sendFields(send) {
     textarea("Body", { name: "body", value: send.body, rows: 4, hint: send.body_encoding && "In base64, because it is binary." }),
     checkbox("Sign each request", { name: "sign", checked: send.sign }),
     h("details", {},
-      h("summary", {}, "Retries, timeout, callbacks and other options"),
+      h("summary", {}, "Retries, callbacks and other options"),
       jsonField("Other options", {
         name: "options", value: options, rows: 12,
-        placeholder: '{\n  "delivery": {"max_attempts": 3, "timeout_ms": 30000},\n  "failure_callback": {"target": "https://your-app.com/failed"},\n  "labels": ["reports"]\n}',
-        hint: "A JSON object with any other field of POST /v1/send. A new schedule's timeout is 15 minutes, or its interval if that is shorter.",
+        placeholder: '{\n  "delivery": {"max_attempts": 3},\n  "failure_callback": {"target": "https://your-app.com/failed"},\n  "labels": ["reports"]\n}',
+        hint: "A JSON object with any other field of POST /v1/send.",
       })),
   ];
 }
@@ -60,7 +66,7 @@ function sendFields(send) {
  */
 function readOptions(text) {
   const options = readObject("options", text);
-  const own = sendNames.find((name) => name in options);
+  const own = options.delivery?.timeout_ms ? "timeout_ms" : sendNames.find((name) => name in options);
   if (own) throw new FieldError("options", `Remove ${own}, which has its own field above.`);
   return options;
 }
@@ -79,7 +85,8 @@ function readSend(values, body) {
     refuseHiddenHeaders("options", callback?.headers);
   }
   const [queue, credential] = [values.queue, values.credential].map((name) => name.trim() || undefined);
-  return { ...options, target, method: values.method, headers, body, queue, credential, sign: "sign" in values };
+  const delivery = { ...options.delivery, ...(values.timeout && { timeout_ms: Math.round(Number(values.timeout) * 1000) }) };
+  return { ...options, delivery, target, method: values.method, headers, body, queue, credential, sign: "sign" in values };
 }
 
 /** @param {Values} values */
@@ -131,7 +138,7 @@ function change({ id, send }, values, initial) {
     ...(edited("cron", "timezone") && { cron, timezone }),
     ...(edited("skip_if_pending") && { skip_if_pending }),
     // A text area changes line endings, so an unedited body is taken from the schedule.
-    ...(edited(...sendNames, "options") && { send: readSend(values, edited("body") ? values.body : send.body) }),
+    ...(edited(...sendNames, "timeout", "options") && { send: readSend(values, edited("body") ? values.body : send.body) }),
   });
 }
 
@@ -141,7 +148,7 @@ function change({ id, send }, values, initial) {
  */
 function whyFixed({ qstash }) {
   if (qstash) return "This schedule was made through QStash's API, which signs and retries by its own rules. Change its send there.";
-  return !session.payloads && "Your key is barred from payloads, so it cannot edit the send. The send stays as it is.";
+  return !session.payloads && "Your key has no access to payloads, so it cannot edit the send. The send stays as it is.";
 }
 
 /** @param {Schedule} [schedule] Absent for a new one. */

@@ -48,7 +48,7 @@ import { statusBadge } from "../words.js";
 const waitingReasons = {
   suspension: "The account is suspended.",
   storage: "The server's storage is full.",
-  copy: "The server is a copy, which runs no schedule.",
+  copy: "This restored server runs no schedule until it is activated.",
   turn: "It waits behind other runs, or for the account's rate limit.",
 };
 

@@ -124,9 +124,8 @@ function sendCard({ send, qstash, key_id: key, updated_at: changed }, request) {
     facts([
       ["Signed", qstash ? "Yes, in QStash's form" : send.sign ? "Yes" : "No"],
       ["Attempts allowed", policy.max_attempts],
-      ["Timeout", [duration(policy.timeout_ms), h("small", {}, "A longer attempt fails, even if the job finishes. ", qstash
-        ? "To raise it, store the schedule again with Upstash-Timeout. Above 15 min, the server needs --max-timeout."
-        : "To raise it, edit delivery.timeout_ms in the other options. Above 15 min, the server needs --max-timeout.")]],
+      ["Timeout", [duration(policy.timeout_ms),
+        qstash && h("small", {}, "To raise it, store the schedule again with Upstash-Timeout. Above 15 min, the server needs --max-timeout.")]],
       ["Retry delay in ms", send.retry_delay && h("code", {}, send.retry_delay)],
       ["Delay", send.delay_ms ? duration(send.delay_ms) : null],
       ["Queue", send.queue && queueLink(send.queue)],
