@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 
-import { button, follow, link, openConsole, see } from "./harness/console.js";
+import { button, follow, link, openConsole, see, unfold } from "./harness/console.js";
 import { checkView, openPage, startServer, until } from "./harness/index.js";
 import { newCustomer, startPortalServer } from "./portal-fixture.js";
 
@@ -24,8 +24,8 @@ test("the overview has the last backup", async (t) => {
   const { page } = await overview(t, "nightly", (backups) => backups.last && !backups.running);
   await see(page, "Last backup");
   await see(page, "nightly, beside 1 other store. Next: ");
-  await see(page, "Log shipped up to");
-  await see(page.locator("[data-kind=backups_unencrypted]"), "OAuth2 secrets");
+  await see(page, "Continuous backup up to");
+  await see(await unfold(page.locator("[data-kind=backups_unencrypted]")), "OAuth2 secrets");
   await see(page, "No errors or warnings");
   await checkView(page, "overview-backups");
   await button(page, "Back up now").click();
@@ -34,7 +34,7 @@ test("the overview has the last backup", async (t) => {
 
 test("the overview says why a backup has failed, until Back up now succeeds", async (t) => {
   const { dir, page } = await overview(t, "a-file/nightly", (backups) => backups.error);
-  const condition = page.locator("[data-kind=backup_failing]");
+  const condition = await unfold(page.locator("[data-kind=backup_failing]"));
   await see(page, "None known");
   await see(condition, "not a directory");
   await checkView(page, "overview-backup-failed");
@@ -46,7 +46,7 @@ test("the overview says why a backup has failed, until Back up now succeeds", as
 test("a server without backups has a notice, and no button that would fail", async (t) => {
   const server = await startServer();
   const page = await openConsole(t, server, server.adminToken);
-  await see(page.locator("[data-kind=no_backups]"), "--backup-to");
+  await see(await unfold(page.locator("[data-kind=no_backups]")), "--backup-to");
   await see(page, "No errors or warnings");
   assert.equal(await button(page, "Back up now").count(), 0);
 });
@@ -68,27 +68,27 @@ test("a restored copy says so on every page, until the operator activates it", a
     await copy.stop();
     rmSync(dir, { recursive: true, force: true });
   });
-  const banner = (page) => page.getByRole("complementary", { name: "Copy" });
+  const banner = (page) => page.getByRole("complementary", { name: "Restored server" });
 
   const portal = await openPage(t, copy);
   await portal.clock.install();
   await portal.goto(portalLink.replace(original.url, copy.url));
-  await see(banner(portal), "It sends no webhooks");
+  await see(banner(portal), "may be out of date");
   await see(portal, "No endpoints yet");
   assert.equal(await portal.locator(".condition").count(), 0);
   await follow(link(portal, "Messages"));
-  await see(banner(portal), "This server is a copy.");
+  await see(banner(portal), "This restored server does not deliver.");
   await checkView(portal, "portal-copy");
 
   const owner = await openConsole(t, copy, copy.key, `/deliveries/${id}`);
   await see(banner(owner), "has the data up to");
-  await see(owner, "The server is a copy, which sends nothing.");
+  await see(owner, "does not deliver until it is activated");
   assert.equal(await button(owner, "Activate").count(), 0);
 
   const page = await openConsole(t, copy, copy.adminToken);
   await see(page, "Restored on");
-  await see(page, "A copy makes none");
-  await see(page.locator("[data-kind=copy]"), "Show pending deliveries");
+  await see(page, "None until the server is activated");
+  await see(await unfold(page.locator("[data-kind=copy]")), "Show pending deliveries");
   assert.equal(await button(page, "Back up now").count(), 0);
   await checkView(page, "overview-copy");
   await follow(link(page, "Audit"));
@@ -99,7 +99,7 @@ test("a restored copy says so on every page, until the operator activates it", a
   await button(banner(page), "Activate").click();
   await see(page.getByRole("dialog"), "Stop the original first");
   await button(page.getByRole("dialog"), "Activate").click();
-  await see(page, "Copy activated");
+  await see(page, "Restored server activated");
   for (const open of [page, owner, portal]) {
     await open.clock.runFor(5000);
     await banner(open).waitFor({ state: "detached" });

@@ -20,7 +20,7 @@ test("a pending delivery is moved, changed and run, and links to its callback", 
   });
   const stored = () => server.api("GET", `/v1/deliveries/${id}`);
   const page = await openConsole(t, server, server.key, `/deliveries/${id}`);
-  for (const text of ["15 min per attempt", "1000 * pow(2, retried)", "If it fails for good"]) await see(page, text);
+  for (const text of ["15 min per attempt", "1000 * pow(2, retried)", "If it fails permanently"]) await see(page, text);
   await screenshot(page, "delivery-pending");
 
   const day = new Date(Date.now() + 3 * 86_400_000).toISOString().slice(0, 10);

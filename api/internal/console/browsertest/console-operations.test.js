@@ -27,7 +27,7 @@ test("signing in refuses a wrong key and keeps the right one from scripts", asyn
   await see(page.getByRole("alert"), "not an API key");
   await checkView(page, "console-sign-in");
   await signIn(page, account.key);
-  await see(page, "The last 24 hours of Acme Shop");
+  await see(page.getByRole("banner"), "Acme Shop");
   assert.equal(await link(page, "Accounts").count(), 0);
   const stored = () => [document.cookie, localStorage.length, sessionStorage.length];
   assert.deepEqual(await page.evaluate(stored), ["", 0, 0]);
@@ -97,11 +97,11 @@ test("the overview counts the deliveries of the chosen account", async (t) => {
   await see(page, /^Accepted6\D.*Delivered3\D.*Failed1\D.*Pending2\D/);
   await see(page, /Free space\d/);
   await checkView(page, "console-overview");
-  await page.getByText("Show the charts as a table").click();
-  await seeRows(page, "Figures by hour", 24);
-  for (const [period, unit, buckets] of [["hour", "minute", 60], ["7 days", "6 hours", 28]]) {
+  assert.equal(await link(page, "Last hour").getAttribute("aria-current"), "true", "it has all the traffic");
+  const firstColumn = page.getByRole("img", { name: "Deliveries per minute" }).locator("title").first();
+  assert.match(await firstColumn.textContent(), /Accepted: [1-6]/);
+  for (const [period, unit, buckets] of [["24 hours", "hour", 24], ["hour", "minute", 60], ["7 days", "6 hours", 28]]) {
     await follow(link(page, `Last ${period}`));
-    await see(page, `The last ${period} of Counted`);
     await see(page, /^Accepted6\D.*Delivered3\D/);
     await page.getByRole("img", { name: `Deliveries per ${unit}` }).waitFor();
     await screenshot(page, `console-overview-${buckets}`);
@@ -132,6 +132,7 @@ test("the overview shows a busy day, a full disk and a lagging node", async (t) 
   const page = await openConsole(t, server, server.adminToken, "/accounts");
   await page.route("**/v1/stats", (route) => route.fulfill({ json: stats }));
   await follow(link(page, "Overview"));
+  assert.equal(await link(page, "Last 24 hours").getAttribute("aria-current"), "true");
   const [first, , third] = await rows(page, "Nodes").allTextContents();
   assert.match(first, /n1.*Leader.*Up to date.*2026f/);
   assert.match(third, /n3.*Follower.*Unreachable.*1,200 entries/);
@@ -235,7 +236,7 @@ test("revoking a key shows the work that it has left", async (t) => {
   const page = await openConsole(t, server, account.key, "/settings");
   await button(page, `Revoke ${prefix}`).click();
   await button(page, "Revoke key").click();
-  const dialog = page.getByRole("dialog", { name: "The work of the revoked key continues" });
+  const dialog = page.getByRole("dialog", { name: "What the revoked key created continues" });
   await see(dialog, `harepost deliveries cancel --key-id ${id}`);
   await checkView(page, "console-key-work");
   const lists = { Schedules: "1 schedule", Deliveries: "1 pending delivery", Queues: "1 queue" };

@@ -224,7 +224,7 @@ test("an ordered endpoint shows what blocks it, which can be retried and skipped
   await see(page, /1 attempt, the last with HTTP 500/);
   await see(rows(page, "Messages").first(), "Pending: in order");
   await screenshot(page, "portal-order");
-  await page.getByRole("button", { name: /^Retry now/ }).click();
+  await page.locator(".notice").getByRole("button", { name: /^Replay msg_/ }).click();
   await until("the retry", () => receiver.requests.length === 2);
   await until("its record", async () => (await api("GET", `/endpoint/${id}/order`)).first.attempts === 2);
   await follow(page, "order.shipped");
@@ -234,7 +234,7 @@ test("an ordered endpoint shows what blocks it, which can be retried and skipped
   await until("the next message", () => receiver.requests[2]?.body.includes("ord_1042"));
 });
 
-test("a message without retries blocks the order until it is resent", async (t) => {
+test("a message without retries blocks the order until it is replayed", async (t) => {
   const { open, api, receiver, addEndpoint, send } = await newCustomer(strict);
   const { id } = await addEndpoint();
   await api("PUT", `/endpoint/${id}/order`, { ordered: true });
@@ -243,10 +243,10 @@ test("a message without retries blocks the order until it is resent", async (t) 
   await send({ payload: { later: true } }, 0);
   const page = await open(t, `/endpoints/${id}`);
   await see(page, "A failed message blocks the order.");
-  await see(page, "Resend the failed message, or skip it");
+  await see(page, "Replay the failed message, or skip it");
   await screenshot(page, "portal-order-blocked");
   receiver.respond = () => ({});
-  await page.getByRole("button", { name: /^Retry now/ }).click();
+  await page.locator(".notice").getByRole("button", { name: /^Replay msg_/ }).click();
   await until("the later message", () => receiver.requests[3]?.body.includes("later"));
 });
 
@@ -270,8 +270,8 @@ test("OAuth2, certificates and the additional secret reach the receiver, and are
   await press(page, "Save");
   await faultAt(page, "Certificate and private key", "must have one private key");
   await picker.setInputFiles(file("shop.key", client.key));
-  await field(page, "Trust the receiver's own certificate authority").check();
-  await field(page, "Certificate of the authority").fill(own.cert);
+  await field(page, "Trust the receiver's own CA").check();
+  await field(page, "CA certificate").fill(own.cert);
   await checkView(page, "portal-mtls");
   await press(page, "Save");
   await see(page, /A certificate expires on/);

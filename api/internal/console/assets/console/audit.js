@@ -89,9 +89,9 @@ export function actorName({ type, name }) {
 const actionNames = {
   "message.skipped": "Message skipped in its order",
   "lineage.restored": "Data restored",
-  "lineage.held": "Server held as a copy",
-  "lineage.activated": "Copy activated",
-  "lineage.split": "Backups moved to a new lineage",
+  "lineage.held": "Restored server kept from delivering",
+  "lineage.activated": "Restored server activated",
+  "lineage.split": "Backups moved to a new timeline",
 };
 
 /** @param {string} action */

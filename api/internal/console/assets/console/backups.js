@@ -22,7 +22,7 @@ import { may, serverAPI } from "./session.js";
  * @returns {[string, import("../shared/dom.js").Child][]} Rows of the disk's facts.
  */
 export function backupFacts(backups, isCopy) {
-  if (isCopy) return [["Last backup", "A copy makes none"]];
+  if (isCopy) return [["Last backup", "None until the server is activated"]];
   if (!backups) return [["Last backup", ["Not scheduled", h("small", {}, "The server's --backup-to schedules backups.")]]];
   const { last, target, running, next_at: next, other_stores: others, log } = backups;
   const beside = others ? `, beside ${count(others, "other store")}` : "";
@@ -31,7 +31,7 @@ export function backupFacts(backups, isCopy) {
       last ? [time(last.created_at), `, ${bytes(last.bytes)}`] : "None known",
       h("small", {}, `In ${target}${beside}. `, running ? "One is running." : ["Next: ", time(next), "."]),
     ]],
-    ["Log shipped up to", log && [time(log.whole_until), h("small", {}, log.error ?? "A restore has everything before that time.")]],
+    ["Continuous backup up to", log && [time(log.whole_until), h("small", {}, log.error ?? "A restore has everything before that time.")]],
   ];
 }
 

@@ -40,7 +40,7 @@ function reportsCell({ deliveries }) {
 export function callbacksCard({ queue_id: id, callback, failure_callback: onFailure }) {
   const rows = [
     ...(callback ? [{ ...callback, when: callback.each_attempt ? "After each attempt" : "After the last attempt" }] : []),
-    ...(onFailure ? [{ ...onFailure, when: "If it fails for good" }] : []),
+    ...(onFailure ? [{ ...onFailure, when: "If it fails permanently" }] : []),
   ];
   return rows.length > 0 && card({
     title: "Callbacks",

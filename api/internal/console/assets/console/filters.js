@@ -88,7 +88,7 @@ async function findCustomer(text) {
   if (hits.length === 0 || hits.some(({ id, uid }) => text === id || text === uid)) return text;
   if (hits.length === 1) return (session.account && hits[0].uid) || hits[0].id;
   const names = hits.map(({ id, uid, name }) => `${name} (${uid ?? id})`).join(", ");
-  throw new Error(`Several applications match, such as ${names}. Enter the uid or id of one.`);
+  throw new Error(`Several applications match, such as ${names}. Enter the UID or ID of one.`);
 }
 
 /** Returns a form with the shown filters. More, and any others that the query uses, unfold. */

@@ -26,7 +26,7 @@ export function restoreLine({ restored_at: at, data_until: until }) {
 
 async function activate() {
   const onSubmit = () => serverAPI.post("/activate");
-  const isDone = await formDialog({ title: "Activate this copy?", submit: "Activate", danger: true, onSubmit },
+  const isDone = await formDialog({ title: "Activate this server?", submit: "Activate", danger: true, onSubmit },
     h("p", {}, "It then delivers what was pending, accepts sends, reads its sources, runs its schedules and makes backups. This cannot be undone."),
     h("p", {}, "Stop the original first, or both deliver the same webhooks and take rows from the same outbox."));
   if (!isDone) return;
@@ -45,7 +45,7 @@ export function showCopyBanner() {
     return [
       held || !restore
         ? h("p", {}, held.cause)
-        : h("p", {}, h("strong", {}, "This server is a copy."), " It sends nothing, and has the data up to ", time(restore.data_until), ". ",
+        : h("p", {}, h("strong", {}, "This restored server does not deliver."), " It has the data up to ", time(restore.data_until), ". ",
           isChecking && "It checks for up to 30 seconds whether another server with this data runs."),
       session.role === "operator" && may("full") && button("Activate", activate, { class: "small" }),
     ];

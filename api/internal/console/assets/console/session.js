@@ -9,7 +9,7 @@ export const session = {
   role: null,
   /** @type {"full" | "support" | "read"} What the key or token may do. */
   scope: "full",
-  /** False if the key is barred from payloads and from receivers' responses. */
+  /** False if the key has no access to payloads and to receivers' responses. */
   payloads: true,
   /** @type {{id: string, name: string | null, expires_at: string | null} | null} Null for the admin token. */
   key: null,

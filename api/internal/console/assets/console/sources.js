@@ -117,7 +117,7 @@ function refusalTable({ data: rows, failure }) {
     key: (row) => row.id + row.key,
     columns: [
       { title: "Error", class: "wide", cell: (row) => [row.error, h("small", {}, `Key ${row.key}`)] },
-      { title: "Id", class: "number", cell: (row) => row.id },
+      { title: "ID", class: "number", cell: (row) => row.id },
       { title: "Application", class: "wide", cell: (row) => row.app ?? "None" },
       { title: "Size", class: "number", cell: (row) => bytes(row.bytes) },
       { title: "Created", cell: (row) => time(row.created_at, shortTime) },

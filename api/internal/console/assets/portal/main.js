@@ -32,7 +32,7 @@ const advice = "Open the webhook settings again from the site that brought you h
 async function copyNotice() {
   const { kinds } = await app.get("/conditions", { limit: 1 });
   return kinds.some(isOfCopy) &&
-    h("p", {}, h("strong", {}, "This server is a copy."), " It sends no webhooks, and what it shows may be out of date.");
+    h("p", {}, h("strong", {}, "This restored server does not deliver."), " What it shows may be out of date.");
 }
 
 async function showHeader() {

@@ -9,7 +9,7 @@ import { notice } from "./widgets.js";
 /** Milliseconds between the checks whether a copy has been activated. */
 const interval = 5000;
 
-const banner = h("aside", { class: "banner", "aria-label": "Copy" });
+const banner = h("aside", { class: "banner", "aria-label": "Restored server" });
 
 /** Counts the calls of watchCopy and hideBanner, each of which ends the earlier watch. */
 let turn = 0;

@@ -72,7 +72,7 @@ async function matching(text) {
   const rows = data.filter(({ provider }) => !provider).map(({ application, created_at }) => ({ ...application, createdAt: created_at }));
   return [
     await customerTable(rows, empty("No application matches", "Try the start of a word in the name, the UID or the ID.")),
-    (more || !complete) && notice("info", "More applications may match. Type more of the name or uid."),
+    (more || !complete) && notice("info", "More applications may match. Type more of the name or UID."),
   ];
 }
 
@@ -86,7 +86,7 @@ export async function customersView({ query }) {
   });
   return [
     pageHeader("Applications", {
-      description: `The API calls them applications. ${query.filter ? "Best match" : "Newest"} first.`,
+      description: `${query.filter ? "Best match" : "Newest"} first.`,
       actions: may("full") && button("Create application", createCustomer, { class: "primary" }),
     }),
     form({ onSubmit, class: "one-filter", "aria-label": "Filter" },

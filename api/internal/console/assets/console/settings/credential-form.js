@@ -42,7 +42,7 @@ function credentialForm(old) {
     const name = old?.name ?? values.name.trim();
     if (!old) await refuseExisting(name);
     const [oauth, mtls] = ["with_oauth" in values ? readOAuth(values) : undefined, readTLS(values)];
-    if (!oauth && !mtls) throw new FieldError("with_oauth", "Choose OAuth2, a client certificate or an authority.");
+    if (!oauth && !mtls) throw new FieldError("with_oauth", "Choose OAuth2, a client certificate or a CA.");
     await api.put(path`/credentials/${name}`, { origins: readNames(values.origins), oauth, mtls })
       .catch(atField((field) => (field === "target" ? "oauth.token_url" : field in values ? field : undefined)));
     await navigate(href(credentialsRoute + path`/${name}`), { replace: true });

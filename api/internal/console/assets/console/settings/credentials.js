@@ -68,7 +68,7 @@ export function credentialsCard() {
 
 /** @param {Credential} credential */
 function parts({ oauth, mtls }) {
-  return [oauth && "OAuth2", mtls?.certificates?.length && "Client certificate", mtls?.ca?.length && "Authority"].filter(Boolean).join(", ");
+  return [oauth && "OAuth2", mtls?.certificates?.length && "Client certificate", mtls?.ca?.length && "CA"].filter(Boolean).join(", ");
 }
 
 /** @param {Credential} credential */

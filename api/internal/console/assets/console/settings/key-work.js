@@ -61,7 +61,7 @@ export function workCommands(id, work) {
  * @param {string} id
  */
 export async function showWorkLeft(id) {
-  const title = "The work of the revoked key continues";
+  const title = "What the revoked key created continues";
   let work;
   try {
     work = await countWork(id);

@@ -135,16 +135,16 @@ function expiryFields() {
 
 async function create(kind) {
   const { noun, fullNoun } = kind;
-  const onSubmit = ({ name, scope, days, date, barred }) => kind.client.post(kind.route, {
+  const onSubmit = ({ name, scope, days, date, no_payloads: withoutPayloads }) => kind.client.post(kind.route, {
     name: name.trim() || undefined,
     scope,
-    payloads: barred ? false : undefined,
+    payloads: withoutPayloads ? false : undefined,
     expires_at: date ?? (days ? new Date(Date.now() + days * dayMs) : undefined),
-  }).then((key) => checkRestricted(key, scope !== "full" || barred || days));
+  }).then((key) => checkRestricted(key, scope !== "full" || withoutPayloads || days));
   const noPayloads = h("fieldset", {}, checkbox("No payloads", {
-    name: "barred",
+    name: "no_payloads",
     checked: !session.payloads,
-    disabled: !session.payloads, // a new key inherits the bar
+    disabled: !session.payloads, // a new key inherits this restriction
     hint: `The ${noun} cannot read payloads or receivers' responses.`,
   }));
   // A backup always has the payloads.
@@ -178,7 +178,7 @@ async function revoke(kind, key, isLast) {
       key.name ? h("strong", {}, key.name) : `this ${noun}`, " stop working immediately."),
     isOwn && notice("warn", `You are signed in with this ${noun}, so your session ends too.`),
     isLast && notice("warn", "This is the account's only key. Create another one first."),
-    isOwn && makesWork && h("details", {}, h("summary", {}, "Its work continues"), workCommands(key.id)));
+    isOwn && makesWork && h("details", {}, h("summary", {}, "What it created continues"), workCommands(key.id)));
   if (!revoked) return;
   toast(`The ${noun} is revoked.`);
   await reload();

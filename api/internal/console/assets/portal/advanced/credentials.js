@@ -44,7 +44,7 @@ function originsField({ url }, origins = []) {
 /**
  * Says who has set a credential, and what follows from that.
  * @param {{byCustomer?: boolean}} config
- * @param {boolean} [fixesURL] An authority alone is no credential.
+ * @param {boolean} [fixesURL] A CA alone is no credential.
  */
 function setBy({ byCustomer }, fixesURL = true) {
   const sender = isSender ? "You, so the customer cannot" : "The sender, so you cannot";
@@ -81,20 +81,20 @@ export async function mtlsCard(endpoint) {
   /** @param {Record<string, string>} values */
   function onSubmit(values) {
     const tls = readTLS(values);
-    if (!tls) throw new FieldError("with_identity", "Choose a client certificate, an authority, or both.");
+    if (!tls) throw new FieldError("with_identity", "Choose a client certificate, a CA, or both.");
     return app.put(route, { ...tls, ca: tls.ca ?? "", origins: readNames(values.origins) }).catch(withFields("mtls", values));
   }
   const edit = () => afterDialog(
     formDialog({ title: "Mutual TLS", submit: "Save", onSubmit },
-      restrictionWarning(endpoint, "Saving a certificate or an authority"), tlsFields(config, true), originsField(endpoint, config?.origins)),
+      restrictionWarning(endpoint, "Saving a certificate or a CA"), tlsFields(config, true), originsField(endpoint, config?.origins)),
     "The certificates are saved.");
   return card({
     title: "Mutual TLS",
-    description: ["Present a client certificate, or trust the receiver's own certificate authority.",
+    description: ["Present a client certificate, or trust the receiver's own CA.",
       !isSecure && " Both need a URL with https."],
     actions: may("ManageEndpoint") && [
       isSecure && button(config ? "Replace certificates" : "Add certificates", edit),
-      config && removeButton("TLS setting", "Requests will have no client certificate, and trust the public authorities. " +
+      config && removeButton("TLS setting", "Requests will have no client certificate, and trust the public CAs. " +
         "The private key is deleted.", () => app.delete(route)),
     ],
   }, config && [tlsSummary(config), facts([["Used only for", config.origins.join(", ")], setBy(config, config.certificates?.length > 0)])]);

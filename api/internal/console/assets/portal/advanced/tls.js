@@ -30,8 +30,8 @@ export function tlsFields(old, startsChecked = false) {
       name: "mtls.identity",
       hint: `As PEM, with any intermediate certificates. The key is never shown again.${hasIdentity ? again : ""}`,
     })),
-    checkbox("Trust the receiver's own certificate authority", { name: "with_ca", checked: hasCA }),
-    onlyIf((values) => "with_ca" in values, pemField("Certificate of the authority", {
+    checkbox("Trust the receiver's own CA", { name: "with_ca", checked: hasCA }),
+    onlyIf((values) => "with_ca" in values, pemField("CA certificate", {
       name: "mtls.ca", hint: `As PEM. It is trusted in place of the public authorities.${hasCA ? again : ""}`,
     })),
   ];
@@ -52,7 +52,7 @@ export function readTLS({ "mtls.identity": identity, "mtls.ca": ca }) {
 export function tlsSummary(tls) {
   const rows = [
     ...(tls.certificates ?? []).map((certificate, i) => ({ ...certificate, use: i === 0 ? "Client" : "Intermediate" })),
-    ...(tls.ca ?? []).map((certificate) => ({ ...certificate, use: "Authority" })),
+    ...(tls.ca ?? []).map((certificate) => ({ ...certificate, use: "CA" })),
   ];
   return [tls.warnings?.map((text) => notice("warn", sentence(text))), table({
     label: "Certificates",
