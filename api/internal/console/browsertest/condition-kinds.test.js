@@ -141,15 +141,15 @@ test("the overview sums up customers' trouble, below the company's own", async (
   const ofCustomers = Array.from({ length: 50 }, (_, n) => ({ ...conditionOf(kind, n), severity: "notice", owner: "customer" }));
   let json = { data: ofCustomers, kinds: [{ ...ofCustomers[0], total: 50, customers: 50 }] };
   await page.route(/\/conditions\?/, (route) => route.fulfill({ json }));
-  assert.match(await reload(page), /Nothing is wrong on your side\s+Customers\s+50 conditions of their own: failing/);
+  assert.match(await reload(page), /Nothing is wrong on your side\s+Customers\s+50 failing endpoints/);
   assert.equal(await page.locator(".condition:visible").count(), 0);
   assert.equal(await page.getByRole("alert").count(), 0);
   await checkView(page, "overview-customers");
 
   const own = { ...conditionOf(kind, 99), owner: "company" };
   json = { data: [own, ...ofCustomers], kinds: [{ ...own, total: 51, customers: 50 }] };
-  assert.match(await reload(page), /Needs attention[^]*endpoint_failing 99[^]*50 conditions of their own/);
-  await page.getByText("50 conditions of their own").click();
+  assert.match(await reload(page), /Needs attention[^]*endpoint_failing 99[^]*50 failing endpoints/);
+  await page.getByText("50 failing endpoints").click();
   await see(page, "endpoint_failing 49");
 });
 

@@ -263,7 +263,7 @@ test("a bulk replay has a dry count, a rate and progress, and can be canceled", 
   assert.equal((await account.api("GET", `/v1/deliveries/${other}`)).status, "rejected");
 
   await follow(link(page, "TLS failure"));
-  await see(page, "There was no response");
+  await see(page, "No response");
   await checkView(page, "console-delivery-no-response");
 });
 

@@ -36,7 +36,6 @@ test("a customer sees the outage, and replays its 60 messages", async (t) => {
   // The condition is raised a minute after the last success.
   await see(row, /(Recent failure|Failing since .*\d:\d\d\s[AP]M)/);
   await see(row, /^60 messages waiting, next try in \d+ min\.$/); // no comma is left beside the badge
-  await row.getByRole("img", { name: /^Attempts per hour, with the last failure/ }).waitFor();
   await see(row, "61 attempts, 1.6% succeeded");
   await see(rows(page, "Endpoints").filter({ hasText: "/billing" }), "Healthy");
   await checkView(page, "portal-endpoints");

@@ -123,8 +123,8 @@ function explanation(delivery) {
   const ending = delivery.cause === "expired" ? "The delivery expired." : "Its attempts ran out.";
   return {
     delivered: "The receiver accepted this delivery.",
-    rejected: "The last attempt failed permanently. No attempt follows unless you replay it.",
-    dead_letter: `${ending} No attempt follows unless you replay it.`,
+    rejected: "The last attempt failed permanently. Only a replay sends it again.",
+    dead_letter: `${ending} Only a replay sends it again.`,
     canceled: "No attempt follows unless you replay it.",
   }[delivery.status];
 }

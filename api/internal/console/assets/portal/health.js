@@ -129,6 +129,12 @@ function daySummary(hours) {
 }
 
 /**
+ * A chart of a single hour would be one bar, which says nothing.
+ * @param {Hour[]} hours
+ */
+const isWorthChart = (hours) => hours.filter((hour) => hour.success + hour.fail > 0).length > 1;
+
+/**
  * The last day, for a row of a table.
  * @param {Health} health
  */
@@ -138,7 +144,7 @@ export function dayCell({ lastDay }) {
   if (!summary) return h("span", { class: "muted" }, "No attempts");
   const lastFailure = lastDay.findLast((hour) => hour.fail > 0);
   const label = lastFailure ? `the last failure in the hour from ${shortTime(lastFailure.start)}` : "no failures";
-  return [h("small", {}, summary), smallChart(`Attempts per hour, with ${label}`, lastDay, series)];
+  return [h("small", {}, summary), isWorthChart(lastDay) && smallChart(`Attempts per hour, with ${label}`, lastDay, series)];
 }
 
 /**
@@ -149,7 +155,7 @@ export function dayCard({ lastDay }) {
   if (!lastDay) return null;
   const summary = daySummary(lastDay);
   if (!summary) return null;
-  if (lastDay.filter((hour) => hour.success + hour.fail > 0).length === 1) return h("p", { class: "muted" }, `Last 24 hours: ${summary}.`);
+  if (!isWorthChart(lastDay)) return h("p", { class: "muted" }, `Last 24 hours: ${summary}.`);
   /** @param {"success" | "fail"} field */
   const figure = (field) => (/** @type {Hour} */ hour) => number(hour[field]);
   return card({ title: "Last 24 hours", description: summary },

@@ -145,7 +145,7 @@ async function taskDialog(endpoint, { initial, selections, optional, ...dialog }
 export function replayDialog(endpoint) {
   const { failingSince, waiting } = endpoint.health;
   const options = [
-    ["recover", "Failed: attempted, but never arrived"],
+    ["recover", "Failed, or still being retried"],
     ["replay-missing", "Missed: never sent to this endpoint"],
     ["bulk-replay", "Sent before, even if they arrived"],
   ];

@@ -45,9 +45,10 @@ export function explainDelivery({ status, skipped, nextAttempt, waitingFor }, en
   if (waitingFor === "order") return ["info", "Pending: in order", reasons.order];
   if (status === canceled && !nextAttempt) return ["neutral", "Canceled", "The endpoint's script chose not to send it"];
   if (!nextAttempt) return ["bad", "Failed", "No retry is planned"];
+  const isHeld = waitingFor === "breaker" && !endpoint.disabled && new Date(nextAttempt) <= Date.now(); // "is due" would mislead
   return [
     ...(status === pending ? ["info", "Pending: queued"] : ["warn", "Pending: retrying"]),
-    ["Next try ", countdown(nextAttempt), " (", time(nextAttempt, shortTime), ")", endpoint.disabled && ", if enabled"],
+    !isHeld && ["Next try ", countdown(nextAttempt), " (", time(nextAttempt, shortTime), ")", endpoint.disabled && ", if enabled"],
     reasons[waitingFor] ?? (status === pending && waitingFor === "due" && "The sender has scheduled it"),
   ].filter(Boolean);
 }

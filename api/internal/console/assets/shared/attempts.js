@@ -76,8 +76,7 @@ function responsePane(attempt) {
     return pane("Response", h("p", {}, "The endpoint's script canceled this request, so nothing was sent. No retry follows."));
   }
   if (!status) {
-    return pane("Response",
-      h("p", {}, wasSent(attempt) ? "There was no response:" : "Nothing was sent:"),
+    return pane(wasSent(attempt) ? "No response" : "Nothing was sent",
       codeBlock("Error", message || cause),
       remedies[cause] && h("p", {}, remedies[cause], " ", attempt.remedyLink));
   }

@@ -53,8 +53,12 @@ const maxLines = 5;
 /** @type {Record<string, [Tone, string]>} */
 const severities = { error: ["bad", "Error"], warning: ["warn", "Warning"], notice: ["info", "Notice"] };
 
-/** @param {{severity: string}} condition */
-export const toneOf = ({ severity }) => severities[severity]?.[0] ?? "warn";
+/**
+ * A customer's failing endpoint is only a notice for the company, but has the same colour on every page.
+ * @param {{severity: string, kind?: string}} condition
+ * @returns {Tone}
+ */
+export const toneOf = ({ severity, kind }) => (kind === "endpoint_failing" ? "warn" : severities[severity]?.[0] ?? "warn");
 
 /**
  * Reads the list. If that fails, the result is empty and has the failure, and the view still loads.
@@ -247,14 +251,22 @@ export function verdict(list, extrasOf) {
 }
 
 /**
+ * Returns words such as "50 failing endpoints" for the customers' conditions of one kind.
+ * @param {List["kinds"][number]} entry
+ */
+function customersSummary({ kind, title, customers = 0 }) {
+  if (kind === "endpoint_failing") return count(customers, "failing endpoint");
+  return kind === "dead_letters" ? title : `${title} (${number(customers)})`; // one condition has all dead letters of an account
+}
+
+/**
  * Sums up the customers' conditions in one line, if there are any.
  * @param {List} list
  * @param {(condition: Condition) => Extras} extrasOf
  */
 function customersLine({ data, kinds }, extrasOf) {
   const total = kinds.reduce((sum, { customers = 0 }) => sum + customers, 0);
-  const titles = kinds.filter(({ customers }) => customers).map(({ title }) => title.toLowerCase());
-  const summary = { label: badge("neutral", "Customers"), text: `${count(total, "condition")} of their own: ${titles.join(", ")}` };
-  return total > 0 && line({ "data-key": "customers" }, summary,
+  const text = kinds.filter(({ customers }) => customers).map(customersSummary).join(" · ");
+  return total > 0 && line({ "data-key": "customers" }, { label: badge("neutral", "Customers"), text },
     listedLines(data.filter(({ owner }) => owner === "customer"), total, extrasOf));
 }

@@ -48,7 +48,7 @@ export async function timesFields({ cron, timezone }) {
       ? `There is no preview. ${result.message}`
       : "They appear when the expression and the zone are valid.";
     fill(preview,
-      h("h3", {}, result.timezone ? `Next times in ${result.timezone}` : "Next times"),
+      h("h3", {}, "Next times"),
       result.in_words && h("p", {}, `It runs ${result.in_words}.`),
       timeWarnings(result),
       result.next_runs ? nextTimes(result.next_runs) : h("p", { class: "muted" }, excuse));
