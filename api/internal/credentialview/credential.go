@@ -19,7 +19,7 @@ import (
 
 // OAuth is an OAuth2 client as a caller sees it, with the names of /v1.
 type OAuth struct {
-	// The token server's URL, which passes the address guard
+	// The token server's URL, which is subject to SSRF protection
 	TokenURL string `json:"token_url" schema:"maxLength: 8192"`
 	// The client's id
 	ClientID string `json:"client_id" schema:"maxLength: 1024"`

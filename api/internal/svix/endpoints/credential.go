@@ -41,7 +41,7 @@ func getSettingState[T any](show func(*rest.Call, *fanout.Endpoint) *T) func(*re
 
 // oauthJSON is credentialview.OAuth with the names of this API.
 type oauthJSON struct {
-	// The token server's URL, which passes the address guard
+	// The token server's URL, which is subject to SSRF protection
 	TokenURL string `json:"tokenUrl" schema:"maxLength: 8192"`
 	// The client's id
 	ClientID string `json:"clientId" schema:"maxLength: 1024"`

@@ -19,7 +19,7 @@ import (
 // AuditCmd implements "harepost audit".
 type AuditCmd struct {
 	List  auditListCmd  `cmd:"" help:"List who changed what, newest first. With --json, one entry per line."`
-	Start auditStartCmd `cmd:"" help:"Start the trail on a server that was upgraded from a release without one (needs the admin token)."`
+	Start auditStartCmd `cmd:"" help:"Start the audit trail after an upgrade from a release that had none (needs the admin token)."`
 }
 
 type auditListCmd struct {

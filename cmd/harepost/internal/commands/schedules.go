@@ -25,7 +25,7 @@ type SchedulesCmd struct {
 	Get     schedulesGetCmd     `cmd:"" help:"Show a schedule with its next times and recent runs."`
 	Set     schedulesSetCmd     `cmd:"" help:"Change a schedule's times or options, or the target, headers or policy of its send."`
 	Pause   schedulesPauseCmd   `cmd:"" help:"Stop the planned runs of a schedule."`
-	Resume  schedulesResumeCmd  `cmd:"" help:"Resume a schedule. The times of its pause are not made up."`
+	Resume  schedulesResumeCmd  `cmd:"" help:"Resume a schedule. Runs that fell into the pause are skipped."`
 	Run     schedulesRunCmd     `cmd:"" help:"Make a run now, besides the planned ones."`
 	Delete  schedulesDeleteCmd  `cmd:"" help:"Delete a schedule. The deliveries of its runs stay."`
 	Preview schedulesPreviewCmd `cmd:"" help:"Check a cron expression, and show it in words with its next times."`

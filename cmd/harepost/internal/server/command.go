@@ -68,7 +68,7 @@ type limitFlags struct {
 	RateLimit       int `name:"rate-limit" default:"0" help:"Maximum sends per minute for each account. 0 means no limit."`
 	LaneConcurrency int `name:"destination-concurrency" aliases:"lane-concurrency" default:"160" help:"Maximum concurrent attempts from one account to one destination. The actual limit adapts below this."`
 	BreakerFailures int `name:"breaker-failures" default:"10" help:"Consecutive failures of different deliveries that open a destination's circuit breaker. 0 disables the breaker."`
-	MaxInFlight     int `name:"max-in-flight" default:"4096" help:"Maximum concurrent attempts in total. As many again may be slow attempts, which take more than 30s."`
+	MaxInFlight     int `name:"max-in-flight" default:"4096" help:"Maximum concurrent attempts in total. Attempts that have run for over 30s count against a second limit of the same size."`
 	MaxSends        int `name:"max-concurrent-sends" default:"0" help:"Maximum sends and batches being accepted concurrently. Up to 16 times as many wait for a second at most, then get 503. 0 means 64 per CPU, at least 256."`
 	MaxRequestBytes int `name:"max-request-bytes" default:"1048576" help:"Maximum size of a request body. Larger requests get 413."`
 	MaxBatchBytes   int `name:"max-batch-bytes" default:"16777216" help:"Maximum size of a batch request, at least --max-request-bytes. Larger batches get 413."`
@@ -87,7 +87,7 @@ type limitFlags struct {
 	IdleTimeout           time.Duration `name:"idle-timeout" default:"75s" help:"How long an API connection stays open between requests. Set it above the idle timeout of a load balancer."`
 
 	MaxConnections   int `name:"max-connections" default:"4096" help:"Maximum API connections. Further connections replace idle ones or get 503, except for /healthz, /readyz and /metrics."`
-	MaxURLChars      int `name:"max-url-chars" default:"2048" help:"Maximum length of a target URL. Unless it is below 2048, an endpoint's URL may have at least 8192."`
+	MaxURLChars      int `name:"max-url-chars" default:"2048" help:"Maximum length of a target URL. An endpoint's URL may have 8192 characters or this many, whichever is more. A value below 2048 limits both."`
 	MaxHeaders       int `name:"max-headers" default:"64" help:"Maximum number of headers in a send."`
 	MaxHeaderBytes   int `name:"max-header-bytes" default:"16384" help:"Maximum total size of a send's headers."`
 	MaxMetadataBytes int `name:"max-metadata-bytes" default:"16384" help:"Maximum size of a send's metadata."`

@@ -24,8 +24,8 @@ type svixFlags struct {
 	SvixHTTPSOnly     bool          `name:"svix-https-only" help:"Refuse http URLs for endpoints, even for trusted accounts."`
 	RetainMessages    time.Duration `name:"retention-messages" aliases:"retain-messages" default:"2160h" help:"How long to keep messages and their attempts."`
 	EndpointsPerApp   int           `name:"endpoints-per-app" default:"1000" help:"Maximum endpoints of one application, at most 10000."`
-	ScriptProcesses   int           `name:"script-processes" default:"-1" help:"Child processes for the transformations of endpoints, at most 64. Half as many and one more run new and slow scripts. -1 means one per CPU, at most 8, as far as the memory budget allows. 0 turns transformations off."`
-	PortalBudgetBytes int64         `name:"portal-budget-bytes" default:"0" help:"Data that one application's customer may cause immediately, and again every 30 days. 0 means 256 MiB, or 1/32 of --max-data-bytes if that is less."`
+	ScriptProcesses   int           `name:"script-processes" default:"-1" help:"Child processes for the transformations of endpoints, at most 64. New and slow scripts run in further processes, about half as many. -1 means one per CPU, at most 8, as far as the memory budget allows. 0 turns transformations off."`
+	PortalBudgetBytes int64         `name:"portal-budget-bytes" default:"0" help:"Bytes that one customer may add to the store through the portal, such as by replays and test events. The allowance refills over 30 days. 0 means 256 MiB, or 1/32 of --max-data-bytes if that is less."`
 	PortalEgressAllow []string      `name:"portal-egress-allow" sep:"," placeholder:"CIDR" help:"Blocked address ranges to allow for restricted endpoints, such as the ones that customers create. --egress-allow does not apply to those."`
 }
 

@@ -76,7 +76,7 @@ func (c *oauthRemoveCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 
 type endpointsMTLSCmd struct {
 	Show   mtlsShowCmd   `cmd:"" help:"Show an endpoint's client certificate and CAs."`
-	Set    mtlsSetCmd    `cmd:"" help:"Set an endpoint's client certificate, its CAs or both. The other stays, unless --ca comes alone with --origin."`
+	Set    mtlsSetCmd    `cmd:"" help:"Set an endpoint's client certificate, its CAs or both. What you omit is kept, unless --ca comes alone with --origin."`
 	Remove mtlsRemoveCmd `cmd:"" help:"Delete an endpoint's client certificate and CAs."`
 }
 

@@ -12,7 +12,7 @@ import (
 )
 
 type endpointsSignatureSecretCmd struct {
-	Show   signatureSecretShowCmd   `cmd:"" help:"Show whether an endpoint has such a secret. It is never printed."`
+	Show   signatureSecretShowCmd   `cmd:"" help:"Show whether an endpoint has a secret for your own signature format. The secret is never printed."`
 	Set    signatureSecretSetCmd    `cmd:"" help:"Set the secret that signs an endpoint's requests in the account's own format."`
 	Remove signatureSecretRemoveCmd `cmd:"" help:"Sign in the account's own format with the endpoint's standard secret again."`
 }
