@@ -91,6 +91,27 @@ test("the list of endpoints takes two requests, however many rows it has", async
   assert.deepEqual([...requests].map((path) => path.replace(/^\/api\/v1\/app\/\w+/, "")).sort(), ["/conditions", "/endpoint"]);
 });
 
+test("an endpoint's row has a chart only if it has attempts in several hours", async (t) => {
+  const { open, addEndpoint } = await newCustomer(server);
+  await addEndpoint({ description: "Busy for one hour" });
+  await addEndpoint({ description: "Busy for two hours" });
+  const page = await open(t, "/event-types");
+  await page.route(/\/endpoint\?/, async (route) => {
+    const json = await (await route.fetch()).json();
+    for (const { description, health } of json.data) {
+      const busyHours = description.includes("two") ? 2 : 1;
+      health.lastDay = Array.from({ length: 24 }, (_, i) => (
+        { start: new Date(Date.now() - (23 - i) * 3_600_000).toISOString(), success: i >= 24 - busyHours ? 5 : 0, fail: 0 }));
+    }
+    await route.fulfill({ json });
+  });
+  await follow(page, "Endpoints");
+  await press(page, "Pause updates"); // so that no request is in the route when the page closes
+  const chartOf = (text) => rows(page, "Endpoints").filter({ hasText: text }).getByRole("img", { name: /^Attempts per hour/ });
+  await chartOf("two hours").waitFor();
+  assert.equal(await chartOf("one hour").count(), 0);
+});
+
 test("a customer sees why messages failed, and replays one and then the rest", async (t) => {
   const { open, receiver, addEndpoint, send } = await newCustomer(server);
   const endpoint = await addEndpoint({ description: "Orders for the warehouse" });
