@@ -271,7 +271,7 @@ func TestStatusSaysWhatAnOldServerDoesNotShow(t *testing.T) {
 			`{"pending":0,"totals":{},"disk":{"full":true}}`:                                                    "The disk is full",
 			`{"pending":0,"totals":{},"backups":{"overdue_seconds":7201}}`:                                      "two hours late",
 		},
-		"/metrics": {"#\nharepost_clock_leap_seconds -90\n": "has leapt", "#\nharepost_state_damaged_files 1\n": "damaged files"},
+		"/metrics": {"#\nharepost_clock_leap_seconds -90\n": "has jumped", "#\nharepost_state_damaged_files 1\n": "damaged files"},
 	} {
 		for response, text := range errors {
 			cannedStatus(t, map[string]string{"/v1/conditions": `404 {"error":"no such route"}`, route: "200 " + response}).run("status", exit.Failed, text)

@@ -90,7 +90,7 @@ func (k *keyRequest) limitTo(maker *engine.Key) error {
 		return &problem.Problem{Status: fasthttp.StatusForbidden, Message: "a key cannot create a stronger key", Detail: detail}
 	}
 	if maker.NoPayloads && k.wantsPayloads {
-		return refuse(`this key is barred from payloads, so "payloads" must be false or omitted`)
+		return refuse(`this key has no payload access, so "payloads" must be false or omitted`)
 	}
 	k.NoPayloads = k.NoPayloads || maker.NoPayloads
 	switch end := maker.ExpiresAt; {

@@ -362,7 +362,7 @@ func TestRelaySkipsFailingMessageAndReplaysIt(t *testing.T) {
 	r := s.listen("--app", "shop", "--forward-to", local.URL, "--count", "2").exits(exit.Failed, "307 Temporary Redirect", "attempt 3", "It redirects to /other")
 	local.wantMessages(t, bad, bad, bad, good)
 
-	again := strings.Fields(regexp.MustCompile(`again: harepost listen (.*)`).FindStringSubmatch(r.output())[1])
+	again := strings.Fields(regexp.MustCompile(`replay it: harepost listen (.*)`).FindStringSubmatch(r.output())[1])
 	again = append(again, "--api-key", s.org.Token)
 	startRelay(t, again...).exits(exit.Failed, "307")
 	failing.Store("")
