@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -217,6 +218,12 @@ func (fs hangingFS) Create(name string, category vfs.DiskWriteCategory) (vfs.Fil
 }
 
 func TestReadsContinueWhileWritesWaitForAFlush(t *testing.T) {
+	// For tables of several blocks, Pebble keeps channels in a global sync.Pool. A channel of this bubble
+	// would crash the next test that writes such a table. Two collections empty every pool.
+	defer func() {
+		runtime.GC()
+		runtime.GC()
+	}()
 	synctest.Test(t, func(t *testing.T) {
 		fs := hangingFS{vfs.NewMem(), make(chan struct{})}
 		db := openSmall(t, Options{FS: fs})
