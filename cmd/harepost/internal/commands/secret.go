@@ -16,7 +16,7 @@ import (
 type SecretCmd struct {
 	Show   secretShowCmd   `cmd:"" help:"Show the account's signing secret."`
 	Rotate secretRotateCmd `cmd:"" help:"Generate a new signing secret. Both secrets sign deliveries during the overlap."`
-	Set    secretSetCmd    `cmd:"" help:"Rotate to a secret of your own, such as that of another server."`
+	Set    secretSetCmd    `cmd:"" help:"Rotate to a secret of your own, such as another server's secret."`
 }
 
 var secretRoute = remote.At("/v1/signing-secret")

@@ -24,7 +24,7 @@ import (
 type CheckCmd struct {
 	Path    string `arg:"" optional:"" help:"Backup file or data directory. A directory or s3://BUCKET/PREFIX of scheduled backups stands for the newest, with its continuous backup."`
 	DataDir string `name:"data-dir" env:"HAREPOST_DATA_DIR" placeholder:"DIR" help:"Data directory to check if no path is given."`
-	Lineage string `name:"lineage" placeholder:"ID" help:"The backup timeline to check, if their history has a fork."`
+	Lineage string `name:"lineage" placeholder:"ID" help:"The backup timeline to check, if the history has a fork."`
 	JSON    bool   `name:"json" env:"HAREPOST_JSON" help:"Print JSON."`
 }
 
