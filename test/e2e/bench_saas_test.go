@@ -22,7 +22,7 @@ func TestReleaseCheckBenchSaaSComparesWithAnotherBuildAndTheForwarder(t *testing
 	wantRatio("CPU per delivery, engine / against", report.CPU, rounds[1])
 	wantRatio("peak RSS, engine / against", report.PeakRSS, rounds[1])
 	wantRatio("CPU per delivery, engine / log-only", report.CPU, rounds[2])
-	wantFinding(t, numbers, "log-only: requests on a keep-alive connection", 1, 100)
+	wantFinding(t, numbers, "log-only: requests on a kept connection", 1, 100)
 	if rounds[2].Values[report.Lookups] == 0 {
 		t.Error("the forwarder has not asked the benchmark's name server")
 	}
@@ -58,5 +58,5 @@ func TestReleaseCheckBenchHTTPSHostsComparesWithWarmHost(t *testing.T) {
 	r, numbers := runQuickScenario(t, "https-hosts", "--hosts=20", "--every=500ms")
 	allArrived(t, wantRounds(t, r, 3)...)
 	wantFinding(t, numbers, "engine, closing: requests on a resumed connection", 0, 0)
-	wantFinding(t, numbers, "engine, keeping: requests on a keep-alive connection", 0, 100)
+	wantFinding(t, numbers, "engine, keeping: requests on a kept connection", 0, 100)
 }
