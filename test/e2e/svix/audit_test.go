@@ -62,7 +62,8 @@ func TestBackupsOfFollowersAreAudited(t *testing.T) {
 
 func TestOlderReleaseCanReturnUntilTrailIsStarted(t *testing.T) {
 	t.Parallel()
-	old, current, ctx := harnesstest.Released(t, "0.2.0"), harnesstest.Program(t), cmdtest.Context(t)
+	old, between := harnesstest.Released(t, "0.2.0"), harnesstest.Released(t, "0.3.0")
+	current, ctx := harnesstest.Program(t), cmdtest.Context(t)
 	c := startCluster(t, old)
 	account, err := c.Nodes[0].CreateAccount(ctx, "shop")
 	must.NoError(t, err)
@@ -79,14 +80,14 @@ func TestOlderReleaseCanReturnUntilTrailIsStarted(t *testing.T) {
 		c.lead(c.Nodes[0])
 		api.Delete("/v1/keys/" + api.Post("/v1/keys", `{}`).Is(201).Text("id")).Is(204)
 	}
-	install(current, c.Nodes[0])
-	api.Admin().Post("/v1/audit/start", `{}`).Is(409)
-	install(current, c.Nodes[1:]...)
+	install(between, c.Nodes...)
+	install(current, c.Nodes...)
 	operate(t, c.Nodes[1], "backup", filepath.Join(t.TempDir(), "backup.tar"))
 	api.Admin().Get("/v1/audit").Is(200).Has(`{"data":[],"recording":false}`)
 
-	install(old, c.Nodes...)
-	install(current, c.Nodes...)
+	for _, program := range []string{between, old, between, current} {
+		install(program, c.Nodes...)
+	}
 	svixuser.WaitFor(t, "the trail's start", func() bool { return api.Admin().Post("/v1/audit/start", `{}`).Status == 204 })
 	operate(t, c.Nodes[1], "audit", "start")
 	api.Post("/v1/keys", `{}`).Is(201)

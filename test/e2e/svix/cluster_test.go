@@ -172,74 +172,25 @@ func firstLogIndex(t *testing.T, n *harness.Server) (index int) {
 	return index
 }
 
-func TestOlderReleaseBlocksApplicationsUntilLastNodeIsUpgraded(t *testing.T) {
+// An operator skips releases by mistake. The old nodes must go on, and the upgraded one must be able to return.
+func TestOlderReleaseRefusedAsPeerKeepsItsCluster(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, harnesstest.Released(t, "0.1.0"), "--dev")
-	account, err := c.Nodes[0].CreateAccount(cmdtest.Context(t), "shop")
-	must.NoError(t, err)
-	org := svixuser.APIAt(t, c.Nodes[0].Address, account.APIKey)
-	org.Retry503 = true
-	jwt := org.As(svixuser.SignJWT(svixuser.JWTSecret, "{"+svixuser.ValidClaims+`,"sub":"org_23rb8YdGqMT0qIzpgGwdXfHirMu"}`))
-	checkSend := func() {
-		r := svixuser.NewReceiver(t, 200)
-		org.Root().Post("/v1/send", `{"target":%q,"body":{}}`, r.URL).Is(202)
-		r.Await(1)
-	}
-	upgrade := func(n *harness.Server) {
-		must.NoError(t, n.Stop(cmdtest.Context(t)))
-		n.Program = []string{harnesstest.Program(t)}
-		n.Flags = append(n.Flags, svixuser.SampleRetries, "--svix-jwt-secret", svixuser.JWTSecret)
-		must.NoError(t, c.Start(cmdtest.Context(t), n))
-		// A node refuses votes just after its start. With two such nodes, a transfer would fail.
-		harnesstest.InjectDelay(electionTimeout)
-	}
+	old, ctx := harnesstest.Released(t, "0.2.0"), cmdtest.Context(t)
+	c := startCluster(t, old, "--dev")
+	upgraded, other := c.Nodes[0], c.Nodes[1]
+	c.lead(other)
+	app, _, r := svixuser.Subscribe(c.org(other), 200)
 
-	last := c.Nodes[2]
-	for i, n := range c.Nodes[:2] {
-		upgrade(n)
-		for _, caller := range []svixuser.Resource{org, jwt} {
-			// A new leader may first report that it has not heard from a node.
-			svixuser.WaitFor(t, "a refusal that names an old node", func() bool {
-				c.lead(n)
-				got, err := caller.Keyed("key").Try("POST", "/app", `{"name":"Shop"}`)
-				must.NoError(t, err)
-				got.Require(got.Status >= 400, "want a refusal")
-				return slices.ContainsFunc(c.Nodes[i+1:], func(old *harness.Server) bool {
-					return strings.Contains(got.Body, "node "+old.ID+" runs a release")
-				})
-			})
-		}
-		checkTrustRefused(t, n)
-		checkSend()
-		c.lead(last) // an old node would have stopped at a new command
-		got, err := org.Try("POST", "/app", `{"name":"Shop"}`)
-		must.NoError(t, err)
-		got.Require(got.Status >= 400, "want a refusal")
-		checkTrustRefused(t, last)
-		checkSend()
-		must.Equal(t, "running nodes", len(c.Available()), 3)
-	}
+	must.NoError(t, upgraded.Stop(ctx))
+	upgraded.Program = []string{harnesstest.Program(t)}
+	must.NoError(t, c.Launch(upgraded))
+	svixuser.WaitFor(t, "the advice", func() bool { return strings.Contains(c.Output(100), "first bring all nodes to 0.3.0") })
+	r.AwaitMessage(app.Send("a"))
 
-	upgrade(last)
-	svixuser.WaitFor(t, "an application to be accepted", func() bool { return org.Keyed("key").Post("/app", `{"name":"Shop"}`).Status == 201 })
-	org.Read("/app").Count(1)
-	data := svixuser.WriteSample(jwt, "shop")
-	app, ep, r := svixuser.Subscribe(org, 200)
-	for _, n := range c.Nodes {
-		c.lead(n)
-		data.Check(t, n.Address)
-		r.AwaitMessage(app.Send("a")).SignedBy(ep.Secret())
-		checkSend()
-	}
+	must.NoError(t, upgraded.Stop(ctx))
+	upgraded.Program = []string{old}
+	must.NoError(t, c.Start(ctx, upgraded))
+	c.lead(upgraded)
+	r.AwaitMessage(app.Send("a"))
 	c.stopAndCheck()
-}
-
-// checkTrustRefused checks that a cluster with a node of 0.1.0 creates no trusted account. A new
-// leader refuses it, and an old one ignores the field.
-func checkTrustRefused(t *testing.T, n *harness.Server) {
-	t.Helper()
-	operator := svixuser.APIAt(t, n.Address, "").Admin()
-	operator.Retry503 = true
-	got := operator.Post("/v1/accounts", `{"name":"trusted","trusted":true}`)
-	got.Require(got.Status == 409 || got.Status == 201 && got.Object["trusted"] != true, "want a 409 or an untrusted account")
 }

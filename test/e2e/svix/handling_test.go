@@ -10,7 +10,6 @@ import (
 
 	"github.com/prometheus/procfs"
 
-	"github.com/harepost/harepost/bench/harness"
 	"github.com/harepost/harepost/test/cmdtest"
 	"github.com/harepost/harepost/test/harnesstest"
 	"github.com/harepost/harepost/test/must"
@@ -19,32 +18,13 @@ import (
 
 const wrappingScript = `{"enabled":true,"code":"function handler(w) { w.payload = [w.payload.n]; return w }"}`
 
-func TestOlderReleaseBlocksEndpointSettingsUntilLastNodeIsUpgraded(t *testing.T) {
+func TestEndpointKeepsOrderFilterAndScriptWhenLeaderIsKilled(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, harnesstest.Released(t, "0.2.0"), svixuser.Retries("none"), svixuser.EncryptionFlag(t), "--svix-timeout=2m")
+	c := startCluster(t, harnesstest.Program(t), svixuser.Retries("none"), svixuser.EncryptionFlag(t), "--svix-timeout=2m")
 	app, ep, r := svixuser.Subscribe(c.org(c.Nodes[0]), svixuser.Hang)
-	upgrade := func(n *harness.Server) {
-		must.NoError(t, n.Stop(cmdtest.Context(t)))
-		n.Program = []string{harnesstest.Program(t)}
-		must.NoError(t, c.Start(cmdtest.Context(t), n))
-		harnesstest.InjectDelay(electionTimeout) // a node refuses votes just after its start
-	}
-	settings := [][3]string{
-		{"PUT", "/filter", `{"filter":{"data":{"n":{"$neq":3}}}}`}, {"PATCH", "/transformation", wrappingScript},
-		{"PUT", "/order", `{"ordered":true}`}, {"PUT", "/signature-secret", `{"secret":"old"}`},
-	}
-	upgrade(c.Nodes[0])
-	c.lead(c.Nodes[0])
-	once := ep
-	once.Retry503 = false
-	for _, s := range settings {
-		once.Do(s[0], s[1], s[2]).Fails(503, "upgrade_required")
-	}
-	upgrade(c.Nodes[1])
-	upgrade(c.Nodes[2])
-	for _, s := range settings {
-		ep.Do(s[0], s[1], s[2]).Is(204)
-	}
+	ep.Put("/filter", `{"filter":{"data":{"n":{"$neq":3}}}}`).Is(204)
+	ep.Patch("/transformation", wrappingScript).Is(204)
+	ep.Put("/order", `{"ordered":true}`).Is(204)
 
 	for n := range 6 {
 		app.Keyed(fmt.Sprint(n)).Post("/msg", `{"eventType":"a","payload":{"n":%d}}`, n).Is(202)
