@@ -45,8 +45,10 @@ func newCompressor() compressor {
 	return compressor{
 		encoder: sync.OnceValue(func() *zstd.Encoder {
 			// The cipher already detects damage, and the window bounds the memory for large bodies.
+			// Huffman coding would save another fifth of a 1 KiB body, but building its table for each
+			// body triples the CPU time.
 			e, _ := zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithEncoderCRC(false), // only invalid options fail
-				zstd.WithAllLitEntropyCompression(true), zstd.WithWindowSize(256<<10), zstd.WithLowerEncoderMem(true))
+				zstd.WithNoEntropyCompression(true), zstd.WithWindowSize(256<<10), zstd.WithLowerEncoderMem(true))
 			return e
 		}),
 		decoder: sync.OnceValue(func() *zstd.Decoder {
