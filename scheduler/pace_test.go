@@ -103,12 +103,14 @@ func receiverCases() []receiverCase {
 //
 // Runs are random, and in the worst row one of 400 misses a bound. So one run per row may miss, and
 // the table shows the median. With -short, a row ends after its first run unless that run misses.
+// The same holds under the race detector, which finds nothing in further runs of a single goroutine.
 func TestReceivers(t *testing.T) {
 	const columns = "| %-38s | %9s | %7s | %10s |\n"
 	var table strings.Builder
 	fmt.Fprintf(&table, columns, "receiver", "successes", "refused", "full speed")
 	fmt.Fprintf(&table, columns, strings.Repeat("-", 38), "--------:", "------:", "---------:")
 	seed, runs := randtest.Seed(t), randtest.Runs(t, 12)
+	isQuick := testing.Short() || raceEnabled
 	for _, c := range receiverCases() {
 		t.Run(c.name, func(t *testing.T) {
 			var successes, refused, recovery []float64
@@ -119,7 +121,7 @@ func TestReceivers(t *testing.T) {
 				if miss := c.missed(got); miss != "" {
 					missed = append(missed, fmt.Sprintf("HAREPOST_SEED=%d: %s", seed+n, miss))
 				}
-				if testing.Short() && len(missed) == 0 {
+				if isQuick && len(missed) == 0 {
 					break
 				}
 			}
@@ -133,7 +135,7 @@ func TestReceivers(t *testing.T) {
 				fmt.Sprintf("%.1f %%", 100*median(refused)), fmt.Sprintf("%.0f s", median(recovery)))
 		})
 	}
-	if !testing.Short() {
+	if !isQuick {
 		t.Logf("median of %d runs:\n%s", runs, table.String())
 	}
 }
