@@ -14,6 +14,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/harepost/harepost/internal/private"
+	"github.com/harepost/harepost/test/must"
 )
 
 // A statusReceiver responds with a configurable status and records the attempts.
@@ -414,6 +415,29 @@ func TestJobResumesAfterRestart(t *testing.T) {
 			}
 		}
 		private.Of(e).AwaitViews()
+	})
+}
+
+func TestFinishedJobHasSkippedWhatStoppedMatchingBeforeItsTurn(t *testing.T) {
+	t.Parallel()
+	var m statusReceiver
+	m.status.Store(503)
+	target := receiver(t, m.serve)
+	simulate(t, func(t *testing.T) {
+		s := newShop(t, nil)
+		ids := makeDeadLetters(t, s.e, s.a, target, 10)
+		m.status.Store(200)
+		j, err := s.e.StartJob(t.Context(), s.a, JobPurge, Filter{}, 1)
+		s.check(err)
+		elapse(time.Second)
+		succeeds(t)(s.e.Replay(t.Context(), s.a, ids[0])) // the job would reach the oldest last
+		elapse(time.Minute)
+
+		list, err := s.e.Jobs(t.Context(), s.a)
+		s.check(err)
+		for _, j := range []Job{s.job(j.ID), list[0]} {
+			must.Equal(t, "matched, done and skipped", []int64{j.Matched, j.Done, j.Skipped}, []int64{10, 9, 1})
+		}
 	})
 }
 

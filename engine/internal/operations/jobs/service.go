@@ -196,7 +196,16 @@ func (s *Service) Job(a account.ID, id job.ID) (job.Job, error) {
 		return job.Job{}, core.ErrNotFound
 	}
 	s.noteThrottle(&j)
+	noteUnvisited(&j)
 	return j, nil
+}
+
+// noteUnvisited adds the deliveries that a finished job never met to Job.Skipped. They stopped
+// matching its filter after they were counted, so none of its pages had them.
+func noteUnvisited(j *job.Job) {
+	if j.Status == job.Done && !j.Kind.OfMessages() {
+		j.Skipped = max(j.Skipped, j.Matched-j.Done)
+	}
 }
 
 // Jobs returns the running and recently finished jobs of an account, newest first. It includes only
@@ -219,6 +228,7 @@ func (s *Service) Jobs(a account.ID) ([]job.Job, error) {
 	})
 	for i := range list {
 		s.noteThrottle(&list[i])
+		noteUnvisited(&list[i])
 	}
 	return list, nil
 }
