@@ -11,6 +11,7 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/overlayfs"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 	"github.com/harepost/harepost/engine/backup"
+	"github.com/harepost/harepost/engine/state"
 )
 
 // A BackupReport is the result of checking a backup.
@@ -88,6 +89,9 @@ func inspectBackup(ctx context.Context, in *input, dataDir string) (BackupReport
 		return r, err
 	}
 	data, err := inspect(ctx, files, "")
+	if errors.Is(err, state.ErrNewer) {
+		return r, err // it is no damage
+	}
 	r.State, r.Damage = data.State, data.Damage
 	if err != nil {
 		r.Damage = append(r.Damage, err.Error())
