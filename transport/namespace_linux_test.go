@@ -26,7 +26,17 @@ import (
 func TestNoForbiddenConnection(t *testing.T) {
 	t.Parallel()
 	harnesstest.Need(t, "ip")
+	needIPv6(t)
 	runInNamespace(t, "TestInsideNamespace")
+}
+
+// needIPv6 skips the test on a machine where IPv6 is disabled.
+func needIPv6(t *testing.T) {
+	ln, err := net.Listen("tcp6", "[::1]:0")
+	if err != nil {
+		harnesstest.Missing(t, "enable IPv6: %v", err)
+	}
+	ln.Close()
 }
 
 // runInNamespace runs a test in another process, which has an empty network namespace.

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/bench/internal/schedpolicy"
+	"github.com/harepost/harepost/internal/osfile"
 )
 
 // A Command describes a process that is to be started.
@@ -36,11 +37,12 @@ type Command struct {
 }
 
 // Environment returns this process's environment without HAREPOST_, OTEL_ and AWS_ variables, so that
-// a developer's own settings change no server under test.
+// a developer's own settings change no server under test. Neither do the other files on its disk.
 func Environment() []string {
-	return slices.DeleteFunc(os.Environ(), func(e string) bool {
+	inherited := slices.DeleteFunc(os.Environ(), func(e string) bool {
 		return strings.HasPrefix(e, "HAREPOST_") || strings.HasPrefix(e, "OTEL_") || strings.HasPrefix(e, "AWS_")
 	})
+	return append(inherited, osfile.EmptyDiskVariable+"=true")
 }
 
 // A Process is one run of a program. All methods may be called concurrently.

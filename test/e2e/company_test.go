@@ -95,8 +95,7 @@ func (c *company) wantAlerts(names ...string) {
 	inputs, firing := []object{}, []object{}
 	for line := range strings.Lines(c.get("/metrics", "")) {
 		i := strings.LastIndexByte(line, ' ')
-		// The test's own disk may be nearly full.
-		if !strings.HasPrefix(line, "harepost_") || strings.Contains(line, "_bucket") || strings.Contains(line, "storage_low") {
+		if !strings.HasPrefix(line, "harepost_") || strings.Contains(line, "_bucket") {
 			continue
 		}
 		name, labels, _ := strings.Cut(strings.TrimSuffix(line[:i], "}"), "{")

@@ -28,6 +28,7 @@ import (
 	"github.com/harepost/harepost/internal/condition"
 	"github.com/harepost/harepost/internal/private"
 	"github.com/harepost/harepost/test/cmdtest"
+	"github.com/harepost/harepost/internal/osfile"
 	"github.com/harepost/harepost/transport"
 )
 
@@ -66,7 +67,7 @@ func Start() (_ *Server, err error) {
 		return nil, err
 	}
 	if s.engine, err = engine.Open(s.dir, engine.Options{
-		Transport: s.transport, DevLoopback: true, LogSegmentBytes: 1 << 20, Logger: quiet,
+		FS: osfile.AsIfEmpty(osfile.FS), Transport: s.transport, DevLoopback: true, LogSegmentBytes: 1 << 20, Logger: quiet,
 		State: state.Options{CacheBytes: 1 << 20, MemTableBytes: 1 << 20},
 	}); err != nil {
 		return nil, err

@@ -19,6 +19,7 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/svixapi"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/internal/osfile"
 )
 
 // deliveryTimeout limits the wait for one delivery. The slowest normally takes under a second.
@@ -126,7 +127,9 @@ func demoConfig(sh *terminal.Shell, dir string) (server.Config, error) {
 	if err != nil {
 		return server.Config{}, err
 	}
-	return serve.Load(sh.Err)
+	cfg, err := serve.Load(sh.Err)
+	cfg.FS = osfile.AsIfEmpty(osfile.FS)
+	return cfg, err
 }
 
 func (s *serverDemo) signUp() error {

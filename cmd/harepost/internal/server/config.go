@@ -7,8 +7,11 @@ import (
 	"io"
 	"log/slog"
 	"net/netip"
+	"os"
 	"strings"
 	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/harepost/harepost/api"
 	"github.com/harepost/harepost/cmd/harepost/internal/backups"
@@ -16,6 +19,7 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/flagvalue"
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/engine/seal"
+	"github.com/harepost/harepost/internal/osfile"
 	"github.com/harepost/harepost/internal/publicurl"
 	"github.com/harepost/harepost/transport"
 )
@@ -32,6 +36,9 @@ type Config struct {
 
 	// Program is the binary whose processes run scripts and check backups. It is this one, except in tests.
 	Program string
+
+	// FS is the engine's disk. It is nil, which means the real one as it is, except in tests and demos.
+	FS vfs.FS
 
 	egressAllow []netip.Prefix
 	rootCAs     *x509.CertPool   // nil: the system's CAs
@@ -80,6 +87,9 @@ func (c *Cmd) Load(logs io.Writer) (Config, error) {
 		if err := check(); err != nil {
 			return Config{}, exit.With(exit.Usage, err)
 		}
+	}
+	if os.Getenv(osfile.EmptyDiskVariable) == "true" {
+		cfg.FS = osfile.AsIfEmpty(osfile.FS)
 	}
 	if c.Dev {
 		cfg.egressAllow = append(cfg.egressAllow, loopbackPrefixes()...)

@@ -186,6 +186,7 @@ func (srv *Server) engineOptions() engine.Options {
 		replica = srv.cluster.node
 	}
 	return engine.Options{
+		FS:          srv.cfg.FS,
 		Replica:     replica,
 		Now:         srv.cfg.Now,
 		Elapsed:     srv.cfg.Elapsed,
