@@ -4,7 +4,7 @@ import { test } from "node:test";
 import {
   button, createAccount, field, follow, link, moreFilters, openConsole, replyByPath, rows, see,
 } from "./harness/console.js";
-import { checkView, screenshot, startReceiver, startServer, until } from "./harness/index.js";
+import { checkPage, checkView, screenshot, startReceiver, startServer, until } from "./harness/index.js";
 
 const server = await startServer("--max-timeout=1h");
 const old = await startReceiver(replyByPath);
@@ -74,7 +74,7 @@ test("a filtered list follows a receiver that has moved, after a count", async (
   assert.equal(await button(page, "Change 3 deliveries").count(), 0, "an edit discards the count");
   await button(page, "Count first").click();
   await button(page, "Change 4 deliveries").waitFor();
-  await checkView(page, "bulk-change");
+  await checkPage(page, "bulk-change");
   assert.equal(moved.requests.length, 0);
 
   await button(page, "Change 4 deliveries").click();

@@ -5,7 +5,7 @@ import { createHmac } from "node:crypto";
 import { test } from "node:test";
 
 import { button, field, follow, link, openConsole, rows, see, unfold } from "./harness/console.js";
-import { checkView, faultAt, makeCertificate, screenshot, startReceiver, startServer } from "./harness/index.js";
+import { checkPage, faultAt, makeCertificate, screenshot, startReceiver, startServer } from "./harness/index.js";
 
 const server = await startServer();
 const press = (page, name) => button(page, name).click();
@@ -31,7 +31,7 @@ test("a credential is created, named by a delivery and a schedule, replaced and 
   await field(page, "Origins").fill("https://erp.example.com");
   await press(page, "Save");
   await faultAt(page, "Client secret", "It is required");
-  await checkView(page, "console-credential-form");
+  await checkPage(page, "console-credential-form");
   await field(page, "Client secret").fill("hush");
   await press(page, "Save");
   await see(rows(page, "Certificates"), "CN=acme");
@@ -105,7 +105,7 @@ test("a signature format starts from a preset, takes own fields, and keeps its s
   await field(page, "Other headers").fill("X-Acme-Time: {timestamp}");
   await press(page, "Save");
   await faultAt(page, "Signed text", "cannot have {time}");
-  await checkView(page, "console-format-form");
+  await checkPage(page, "console-format-form");
   await field(page, "Signed text").fill("{timestamp}\\n{body}");
   await press(page, "Save");
   await see(page, "X-Acme-Signature: {signature}");

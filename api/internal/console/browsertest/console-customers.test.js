@@ -4,7 +4,7 @@ import { test } from "node:test";
 import {
   button, createAccount, field, follow, link, loaded, openConsole, rows, see, seeRows,
 } from "./harness/console.js";
-import { checkView, MARKUP, startReceiver, startServer, until } from "./harness/index.js";
+import { checkPage, checkView, MARKUP, startReceiver, startServer, until } from "./harness/index.js";
 
 const server = await startServer("--portal-egress-allow=127.0.0.1/32");
 const receiver = await startReceiver();
@@ -33,7 +33,7 @@ test("customers are paged, filtered, changed and deleted", async (t) => {
   await seeRows(page, "Applications", 50);
   await follow(link(page, "Older"));
   await seeRows(page, "Applications", 2);
-  await checkView(page, "customers");
+  await checkPage(page, "customers");
   await field(page, "Name, UID or ID").fill("zebr");
   await page.keyboard.press("Enter");
   await seeRows(page, "Applications", 1);
@@ -59,7 +59,7 @@ test("customers are paged, filtered, changed and deleted", async (t) => {
   await see(page, "The application is saved.");
   const saved = await account.api("GET", "/api/v1/app/okapi");
   assert.deepEqual([saved.name, saved.throttleRate, saved.metadata], ["Renamed meanwhile", 5, { plan: "pro" }]);
-  await checkView(page, "customer-details");
+  await checkPage(page, "customer-details");
 
   const { token } = await account.api("POST", `/api/v1/auth/app-portal-access/${id}`, {});
   await button(page, "Revoke portal links").click();
@@ -142,7 +142,7 @@ test("an event type is changed, archived and restored", async (t) => {
   await field(page, "Schema, version 2").fill('{"type":"thing"}');
   await confirm(page, "Save");
   await alert(page, "Schema: ");
-  await checkView(page, "event-type-edit");
+  await checkPage(page, "event-type-edit");
   await field(page, "Schema, version 2").fill('{"type":"object"}');
   await confirm(page, "Save");
   await see(page, "The event type is saved.");

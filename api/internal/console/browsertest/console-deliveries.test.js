@@ -5,7 +5,7 @@ import { test } from "node:test";
 import {
   bounds, button, clipboard, createAccount, field, follow, link, loaded, moreFilters, openConsole, replyByPath, rows, see, seeRows,
 } from "./harness/console.js";
-import { checkView, MARKUP, startReceiver, startServer, tabTo } from "./harness/index.js";
+import { checkPage, checkView, MARKUP, startReceiver, startServer, tabTo } from "./harness/index.js";
 
 const server = await startServer();
 const { url } = await startReceiver(replyByPath);
@@ -40,7 +40,7 @@ test("with the keyboard alone: find a failure, see why, replay it, watch it arri
   assert.equal(await focused(), "Apply");
   await press(link(page, target));
   for (const text of ["HTTP 500", "the database is read-only", "req_8f2a41", "invoice.paid", "First byte"]) await see(page, text);
-  await checkView(page, "console-delivery-failed");
+  await checkPage(page, "console-delivery-failed");
 
   receiver.respond = () => ({});
   await press(button(page, "Replay"));
@@ -65,7 +65,7 @@ test("each filter narrows the list and stands in a URL that can be shared", asyn
   const page = await openConsole(t, server, account.key, "/deliveries");
   const targets = (of) => rows(of, "Deliveries").getByRole("link").allTextContents();
   const all = ["/reminders", "/billing/503", "/legacy/410", "/orders"];
-  await checkView(page, "console-deliveries");
+  await checkPage(page, "console-deliveries");
 
   await moreFilters(page);
   await field(page, "Response status").fill("teapot");
@@ -248,7 +248,7 @@ test("a bulk replay has a dry count, a rate and progress, and can be canceled", 
   assert.equal(receiver.requests.length, 301);
   await button(page, "Start replay").click();
   await see(page, /[1-9]\d* of 300, at 1\/s/);
-  await checkView(page, "console-failures");
+  await checkPage(page, "console-failures");
   await button(page, "Cancel job").click();
   await see(rows(page, "Jobs"), "Canceled");
   const [job] = (await account.api("GET", "/v1/jobs")).data;
@@ -341,7 +341,7 @@ test("a destination shows its state, and can be paused, resumed and limited", as
   await limit("2.5");
   await see(page, "At most 2.5 per second");
   assert.equal((await stored()).rate, 2.5);
-  await checkView(page, "console-destinations");
+  await checkPage(page, "console-destinations");
 
   const id = await account.send("queued", `${url}/orders`);
   await page.goto(`/console/deliveries/${id}`);
@@ -358,7 +358,7 @@ test("a destination shows its state, and can be paused, resumed and limited", as
   await button(page, `Resume ${url}/orders`).waitFor();
   const { paused, rate, urls } = await stored();
   assert.deepEqual([paused, rate, urls.data[0].paused], [false, null, true]);
-  await checkView(page, "console-destination");
+  await checkPage(page, "console-destination");
 
   await account.send("delivered", `${url}/news`, { flow_key: "news" });
   await follow(link(page, "Destinations"));

@@ -5,7 +5,7 @@ import { test } from "node:test";
 import {
   button, clipboard, createAccount, field, follow, link, openConsole, rows, see, seeRows, unfold, visit,
 } from "./harness/console.js";
-import { checkView, faultAt, MARKUP, screenshot, startReceiver, startServer, steps, until } from "./harness/index.js";
+import { checkPage, checkView, faultAt, MARKUP, screenshot, startReceiver, startServer, steps, until } from "./harness/index.js";
 
 const server = await startServer();
 const hmac = (secret, text) => createHmac("sha256", secret).update(text).digest("hex");
@@ -67,7 +67,7 @@ test("a user adds an inbox, learns why a request is refused, and sees the first 
   await update(page);
   await seeRows(page, "Messages", 2);
   assert.deepEqual(await page.locator("main h2").allTextContents(), ["Accepted requests", "Requests that made no message", "URL", "Secret"]);
-  await checkView(page, "inbox-received");
+  await checkPage(page, "inbox-received");
 
   await follow(rows(page, "Duplicates and handshakes").getByRole("link"));
   assert.equal(await page.locator("h1").textContent(), "pull_request.opened");
@@ -76,7 +76,7 @@ test("a user adds an inbox, learns why a request is refused, and sees the first 
   await screenshot(page, "inbox-message");
   await follow(link(page, "All inboxes"));
   await see(rows(page, "Inboxes"), "GitHub");
-  await checkView(page, "inboxes");
+  await checkPage(page, "inboxes");
 });
 
 test("a custom inbox has rules that can be edited, and its secret and URL rotate", async (t) => {
@@ -88,7 +88,7 @@ test("a custom inbox has rules that can be edited, and its secret and URL rotate
   await field(page, "Name").fill("erp");
   await button(page, "Add inbox").click();
   await faultAt(page, "Signed text", "cannot have {payload}");
-  await checkView(page, "inbox-new");
+  await checkPage(page, "inbox-new");
   await field(page, "Signed text").fill("");
   await button(page, "Add inbox").click();
   for (const [action, secret] of [["Set secret", "first"], ["Rotate secret", "second"]]) {

@@ -5,7 +5,7 @@ import {
   button, clipboard, createAccount, field, follow, link, openConsole, replyByPath, rows, see,
   seeRows, signIn,
 } from "./harness/console.js";
-import { checkView, openPage, screenshot, startReceiver, startServer } from "./harness/index.js";
+import { checkPage, checkView, openPage, screenshot, startReceiver, startServer } from "./harness/index.js";
 import { txtRecords } from "./harness/nameserver.js";
 
 const server = await startServer();
@@ -25,7 +25,7 @@ test("signing in refuses a wrong key and keeps the right one from scripts", asyn
   await page.goto("/console");
   await signIn(page, "wrong");
   await see(page.getByRole("alert"), "not an API key");
-  await checkView(page, "console-sign-in");
+  await checkPage(page, "console-sign-in");
   await signIn(page, account.key);
   await see(page.getByRole("banner"), "Acme Shop");
   assert.equal(await link(page, "Accounts").count(), 0);
@@ -96,7 +96,7 @@ test("the overview counts the deliveries of the chosen account", async (t) => {
   await field(page, "Account").selectOption({ label: "Counted" });
   await see(page, /^Accepted6\D.*Delivered3\D.*Failed1\D.*Pending2\D/);
   await see(page, /Free space\d/);
-  await checkView(page, "console-overview");
+  await checkPage(page, "console-overview");
   assert.equal(await link(page, "Last hour").getAttribute("aria-current"), "true", "it has all the traffic");
   const firstColumn = page.getByRole("img", { name: "Deliveries per minute" }).locator("title").first();
   assert.match(await firstColumn.textContent(), /Accepted: [1-6]/);
@@ -154,7 +154,7 @@ test("the operator creates, edits and deletes an account, and manages its keys",
   await button(page, "Save").click();
   await see(page, "6,000 per minute");
   await assert.rejects(server.api("POST", "/v1/send", { target: url }, key), /403/);
-  await checkView(page, "console-accounts");
+  await checkPage(page, "console-accounts");
 
   await follow(link(page, "Keys of Globex"));
   await button(page, "Create key").click();
@@ -190,7 +190,7 @@ test("an account verifies a domain, rotates its secret and replaces its key", as
   await button(page, "Verify now").click();
   await see(rows(page, "Domains"), /^Verified$/);
   await see(page, /^Up to 15\ss$/);
-  await checkView(page, "console-settings");
+  await checkPage(page, "console-settings");
   await account.api("PATCH", "/v1/default-policy", { max_attempts: 6, backoff: "fixed", base_delay_ms: 60_000 });
   await button(page, "Remove hooks.example.com").click();
   await button(page, "Remove domain").click();

@@ -4,7 +4,7 @@ import { test } from "node:test";
 import {
   button, createAccount, field, follow, link, loaded, openConsole, rows, see, seeRows,
 } from "./harness/console.js";
-import { checkView, MARKUP, screenshot, startReceiver, startServer } from "./harness/index.js";
+import { checkPage, MARKUP, screenshot, startReceiver, startServer } from "./harness/index.js";
 
 // The schedules run on 29 February, so that no planned run disturbs a test.
 
@@ -48,7 +48,7 @@ test("a schedule is created with a preview, run, paused, found and deleted", asy
   await field(page, "ID").fill("new");
   await button(page, "Create").click();
   await seeError(page, "Target URL", /./);
-  await checkView(page, "schedule-form");
+  await checkPage(page, "schedule-form");
   await field(page, "Target URL").fill(`${receiver.url}/report`);
   await button(page, "Create").click();
   await see(page, "It has not run yet");
@@ -133,7 +133,7 @@ test("an edit keeps hidden values and the fields without a control", async (t) =
   for (const text of ["Skipped 3 times", "was still pending", "Because the account has too many queues", "Missed 40 times",
     "no longer kept"]) await see(rows(page, "Recent runs"), text);
   await see(rows(page, "Recent runs"), /Jan 21, 2026, 05:00.AM/); // by the server's rules, not the browser's
-  await checkView(page, "schedule");
+  await checkPage(page, "schedule");
 
   const response = await fetch(`${server.url}/v2/schedules/${receiver.url}/qstash`, {
     method: "POST", headers: { Authorization: `Bearer ${server.key}`, "Upstash-Cron": "CRON_TZ=EST 0 0 29 2 *" },
@@ -166,7 +166,7 @@ test("the operator pages and filters an account's schedules, and manages its que
   await field(page, "ID, description or URL").fill("report-10");
   await follow(button(page, "Filter"));
   await seeRows(page, "Schedules", 10);
-  await checkView(page, "schedules");
+  await checkPage(page, "schedules");
 
   await follow(link(page, "Queues"));
   await button(page, "Create queue").click();
@@ -185,7 +185,7 @@ test("the operator pages and filters an account's schedules, and manages its que
   await button(page, "Save").click();
   await button(page, "Resume imports").click();
   await see(rows(page, "Queues"), "2 active");
-  await checkView(page, "queues");
+  await checkPage(page, "queues");
 
   await follow(link(page, "3 pending"));
   await seeRows(page, "Deliveries", 3);

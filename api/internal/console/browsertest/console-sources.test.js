@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 
 import { button, follow, link, openConsole, rows, see, unfold } from "./harness/console.js";
-import { checkView, startServer, until } from "./harness/index.js";
+import { checkPage, checkView, startServer, until } from "./harness/index.js";
 
 /** Starts nats-server with the stream HOOKS, and returns its port and a function that publishes. */
 async function startBroker(t) {
@@ -51,7 +51,7 @@ test("the operator finds a source's refused requests, retries and deletes them, 
   await see(page.locator("[data-kind=source_lossy]"), "max_msgs 1000");
   await see(page, /Pending\s*0/);
   await see(page, "invalid target");
-  await checkView(page, "source");
+  await checkPage(page, "source");
   await server.api("POST", "/api/v1/app", { name: "Acme", uid: "acme" });
   await button(page, "Replay all").click();
   await see(page, "Replaying 2 requests");

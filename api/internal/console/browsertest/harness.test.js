@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { checkView, openPage, startSite } from "./harness/index.js";
+import { checkPage, checkView, openPage, startSite } from "./harness/index.js";
 
 test("the harness reports the faults of a bad page", async () => {
   const [site, other] = [await startSite(), await startSite()];
@@ -14,7 +14,9 @@ test("the harness reports the faults of a bad page", async () => {
   let finish;
   const page = await openPage({ after: (hook) => (finish = hook), diagnostic() {} }, site);
   await page.goto("/");
-  await assert.rejects(checkView(page, "harness"), /color-contrast.*px too wide/s);
+  await assert.rejects(checkView(page, "harness"), /px too wide/);
+  await page.locator("p").evaluate((p) => (p.style.width = "auto"));
+  await assert.rejects(checkPage(page, "harness"), /color-contrast/);
   await assert.rejects(finish(), ({ actual }) => {
     const kinds = new Set(actual.map((fault) => fault.split(":")[0]));
     assert.deepEqual(kinds, new Set(["CSP violation", "page error", "request to another host"]));

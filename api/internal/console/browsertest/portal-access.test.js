@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { checkView, openPage, startSite, until } from "./harness/index.js";
+import { checkPage, checkView, openPage, startSite, until } from "./harness/index.js";
 import {
   field, follow, loaded, newCustomer, press, see, startPortalServer,
 } from "./portal-fixture.js";
@@ -98,7 +98,7 @@ test("a missing or revoked token explains what to do, and leaves no data", async
   assert.doesNotMatch(await page.locator("body").innerText(), /whsec_|Corner Shop|Rotate/);
   await page.reload();
   await see(page, "This link has expired");
-  await checkView(page, "portal-expired");
+  await checkPage(page, "portal-expired");
 });
 
 test("a view that failed to load can be tried again", async (t) => {

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { createHmac, generateKeyPairSync } from "node:crypto";
 import { test } from "node:test";
 
-import { checkView, faultAt, makeCertificate, MARKUP, openPage, screenshot, startReceiver, until } from "./harness/index.js";
+import { checkPage, checkView, faultAt, makeCertificate, MARKUP, openPage, screenshot, startReceiver, until } from "./harness/index.js";
 import { button, field, follow, loaded, newCustomer, press, rows, see, startPortalServer } from "./portal-fixture.js";
 
 const server = await startPortalServer();
@@ -34,7 +34,7 @@ test("a filter keeps its large numbers, is tried on a message, and explains a sk
   await field(second, "Value").fill("1000");
   await page.keyboard.press("Enter");
   await see(page, "It fails the condition on the payload's shop.");
-  await checkView(page, "portal-filter");
+  await checkPage(page, "portal-filter");
   await field(page, "Message").selectOption("A payload that I type");
   await field(page, "Payload").fill('{"shop": 9007199254740993, "total": "1"}');
   await press(page, "Try filter");
@@ -116,7 +116,7 @@ test("a script is previewed and saved, and attempts show what it did", async (t)
   const numbers = page.locator(".line-numbers");
   assert.equal((await numbers.textContent()).trim().split(/\s+/).length, (await field(page, "Script").inputValue()).split("\n").length);
   assert.equal((await numbers.locator("mark").textContent()).trim(), "4");
-  await checkView(page, "portal-script-error");
+  await checkPage(page, "portal-script-error");
   await press(page, "Go to line 4");
   assert.match(await field(page, "Script").evaluate((e) => e.value.slice(e.selectionStart, e.selectionEnd)), /^ +webhook.payload = .*;$/);
   await page.keyboard.press("End");
@@ -295,7 +295,7 @@ test("OAuth2, certificates and the additional secret reach the receiver, and are
   await field(page, "Secret").fill(" hush signature ");
   await press(page, "Save");
   await see(page, "a secret of its own");
-  await checkView(page, "portal-advanced");
+  await checkPage(page, "portal-advanced");
   assert.doesNotMatch(await page.content(), /hush|PRIVATE KEY/);
 
   await send();

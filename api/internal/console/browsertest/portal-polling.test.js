@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 
 import { link, openConsole, seeRows, visit } from "./harness/console.js";
-import { checkView, screenshot, until } from "./harness/index.js";
+import { checkPage, checkView, screenshot, until } from "./harness/index.js";
 import { modulesPath } from "./harness/packages.js";
 import { addEventTypes, button, field, follow, newCustomer, press, rows, see, startPortalServer } from "./portal-fixture.js";
 
@@ -117,7 +117,7 @@ test("an endpoint shows its consumers' lag and next messages, and they can be mo
   await see(consumer("stock"), /^in \d+ days$/);
   await see(page, "Next messages for stock");
   assert.match((await rows(page, "Next messages").allTextContents()).join("|"), /^order.shipped[^|]*$/);
-  await checkView(page, "polling-consumers");
+  await checkPage(page, "polling-consumers");
 
   await follow(page, "order.shipped");
   assert.deepEqual(await page.getByRole("list", { name: "Consumers" }).getByRole("listitem").allTextContents(),

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { checkView, MARKUP, tabTo, until } from "./harness/index.js";
+import { checkPage, checkView, MARKUP, tabTo, until } from "./harness/index.js";
 import {
   addEventTypes, button, field, follow, isSignedBy, loaded, newCustomer, order, press, rows, see,
   startPortalServer,
@@ -35,7 +35,7 @@ test("a customer adds an endpoint, tests it and rotates its secret", async (t) =
   await field(page, "Rate limit").fill("50");
   await press(page, "Add endpoint");
   await see(page.getByRole("alert"), "Channels: must");
-  await checkView(page, "portal-form-error");
+  await checkPage(page, "portal-form-error");
   await field(page, "Channels").fill("eu, us");
   await press(page, "Add endpoint");
   await press(page, "Reveal secret");
@@ -124,7 +124,7 @@ test("a customer sees why messages failed, and replays one and then the rest", a
   await see(page, "33.3% succeeded");
   await follow(page, endpoint.url);
   await follow(page, "Attempts");
-  await checkView(page, "portal-attempts");
+  await checkPage(page, "portal-attempts");
   await field(page, "Response").selectOption("2xx");
   assert.equal(await applyFilters(page, "Attempts"), 1);
   await follow(page, "Overview");
@@ -212,7 +212,7 @@ test("a customer sets headers, and disables and deletes an endpoint", async (t) 
   await see(page, "It receives nothing");
   await press(page, "Reveal secret");
   await see(page, "whsec_");
-  await checkView(page, "portal-settings");
+  await checkPage(page, "portal-settings");
   await press(page, "Enable");
   await button(page, "Send test event").waitFor();
   await press(page, "Delete endpoint");
@@ -235,7 +235,7 @@ test("an edit keeps an archived event type and a password that it cannot see", a
   await server.api("DELETE", "/api/v1/event-type/legacy");
   const page = await open(t, `/endpoints/${id}/settings`, { capabilities: ["ManageEndpoint"] });
   await follow(page, "Edit endpoint");
-  await checkView(page, "portal-edit");
+  await checkPage(page, "portal-edit");
   await field(page, "Rate limit").fill("");
   await field(page, "order.paid").check();
   await press(page, "Save");
@@ -265,7 +265,7 @@ test("messages arrive live, and can be paged, filtered and found", async (t) => 
   await applyFilters(page, "Messages");
   await page.reload();
   assert.match(await rows(page, "Messages").textContent(), /latest/);
-  await checkView(page, "portal-messages");
+  await checkPage(page, "portal-messages");
   await field(page, "Event type").fill("user.created");
   assert.equal(await applyFilters(page, "Messages"), 0);
   await see(page, "No messages match");
@@ -281,13 +281,13 @@ test("messages arrive live, and can be paged, filtered and found", async (t) => 
 test("the catalog explains the event types that the token may see", async (t) => {
   const page = await (await newCustomer(server)).open(t, "/event-types");
   assert.equal(await page.getByText("user.scored").count(), 0);
-  await checkView(page, "portal-catalog");
+  await checkPage(page, "portal-catalog");
   await field(page, "Search").fill("order paid");
   assert.equal(await rows(page).count(), 1);
   await follow(page, "order.paid");
   await see(page.getByRole("listitem"), "sku");
   await see(field(page, "Example"), order.id);
-  await checkView(page, "portal-event-type");
+  await checkPage(page, "portal-event-type");
 });
 
 test("a message shows its tags, and an attempt its redirect and details", async (t) => {

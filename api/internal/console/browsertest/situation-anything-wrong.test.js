@@ -6,7 +6,7 @@ import { test } from "node:test";
 import {
   button, createAccount, field, follow, link, moreFilters, openConsole, replyByPath, rows, see, seeRows, unfold,
 } from "./harness/console.js";
-import { checkView, startReceiver, startServer, steps, until } from "./harness/index.js";
+import { checkPage, checkView, startReceiver, startServer, steps, until } from "./harness/index.js";
 
 const server = await startServer("--svix-retry-schedule=1h");
 const receiver = await startReceiver(replyByPath);
@@ -102,7 +102,7 @@ test("lists name customers, filter by them, and never switch to an account", asy
 
   await page.goto("/console/settings");
   await see(page, "Choose an account");
-  await checkView(page, "console-choose-account");
+  await checkPage(page, "console-choose-account");
   await follow(link(page, "Bank"));
   await see(page, "retry policy of Bank");
 });

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { before, test } from "node:test";
 
 import { button, createAccount, field, follow, link, loaded, openConsole, rows, see, seeRows } from "./harness/console.js";
-import { checkView, MARKUP, startReceiver, startServer, steps, until } from "./harness/index.js";
+import { checkPage, checkView, MARKUP, startReceiver, startServer, steps, until } from "./harness/index.js";
 
 let server, shop, receiver, acme, order, erp;
 let isDown = true;
@@ -105,7 +105,7 @@ test("an id, a tag and a URL open their page, and Back shows the other matches",
   await page.goBack();
   await seeRows(page, "Applications", 2);
   await seeRows(page, "Endpoints", 1);
-  await checkView(page, "search-results");
+  await checkPage(page, "search-results");
   assert.equal(await searchField(page).inputValue(), "acme");
   await follow(link(page, "Acme Europe"));
   assert.equal(await searchField(page).inputValue(), "");

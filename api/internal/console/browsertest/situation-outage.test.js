@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { checkView, steps, until } from "./harness/index.js";
+import { checkPage, checkView, steps, until } from "./harness/index.js";
 import {
   addEventTypes, button, field, follow, loaded, newCustomer, press, rows, see,
   startPortalServer,
@@ -38,7 +38,7 @@ test("a customer sees the outage, and replays its 60 messages", async (t) => {
   await see(row, /^60 messages waiting, next try in \d+ min\.$/); // no comma is left beside the badge
   await see(row, "61 attempts, 1.6% succeeded");
   await see(rows(page, "Endpoints").filter({ hasText: "/billing" }), "Healthy");
-  await checkView(page, "portal-endpoints");
+  await checkPage(page, "portal-endpoints");
 
   // The wait counts down, also without a request.
   const { nextAttemptAt } = await api("GET", `/endpoint/${endpoint.id}/health`);
@@ -52,7 +52,7 @@ test("a customer sees the outage, and replays its 60 messages", async (t) => {
   await follow(page, "HTTP 500");
   await see(page, "the database is down");
   await see(page, /Pending: retrying Next try in \d+ min/);
-  await checkView(page, "portal-message");
+  await checkPage(page, "portal-message");
   await follow(page, "Messages");
   await showOnly(page, "Delivered");
   assert.equal(await rows(page, "Messages").count(), 2);
@@ -62,7 +62,7 @@ test("a customer sees the outage, and replays its 60 messages", async (t) => {
   receiver.requests.length = 0;
   const step = steps(t, "replay the messages", 3);
   await step(() => follow(page, endpoint.url));
-  await checkView(page, "portal-endpoint");
+  await checkPage(page, "portal-endpoint");
   assert.doesNotMatch(await page.locator("main").innerText(), /recover|resend/i);
   await step(() => press(page, "Replay"));
   await see(page.getByRole("dialog"), "60 messages will be sent.");

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { button, field, follow, link, loaded, rows, see, signIn } from "./harness/console.js";
-import { checkView, openPage, startReceiver, startServer, steps } from "./harness/index.js";
+import { checkPage, checkView, openPage, startReceiver, startServer, steps } from "./harness/index.js";
 
 const server = await startServer();
 const receiver = await startReceiver();
@@ -72,7 +72,7 @@ test("a company sets itself up in the console", async (t) => {
   await step(() => follow(link(page, "Edit endpoint")));
   await step(() => submit(page, "Save", { "Endpoint URL": `${receiver.url}/erp` }));
   await heading(`${receiver.url}/erp`);
-  await checkView(page, "setup-endpoint");
+  await checkPage(page, "setup-endpoint");
   await server.api("POST", "/api/v1/app/acme/msg", { eventType: "order.shipped", payload: { carrier: "DHL" } });
   assert.equal((await receiver.next()).path, "/erp");
   assert.deepEqual((await server.api("GET", "/api/v1/app/acme/endpoint/erp")).eventTypes, ["order.shipped"]);
@@ -97,7 +97,7 @@ test("a company sets itself up in the console", async (t) => {
   await step(() => section("Audit"));
   const change = rows(page, "Audit trail").filter({ hasText: "Endpoint updated" });
   await see(change, /\(new path\).*Dana/);
-  await checkView(page, "setup-audit");
+  await checkPage(page, "setup-audit");
   await step(() => follow(link(change, "erp")));
   await heading(`${receiver.url}/erp`);
 

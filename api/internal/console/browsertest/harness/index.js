@@ -12,7 +12,7 @@ export { faultAt } from "./form.js";
 export { startReceiver, startSite } from "./receiver.js";
 export { startServer } from "./server.js";
 export { steps } from "./steps.js";
-export { checkView, screenshot } from "./view.js";
+export { checkPage, checkView, screenshot } from "./view.js";
 export { until } from "./wait.js";
 
 /** Text that becomes an element, and fails the test, if a page treats it as HTML. */

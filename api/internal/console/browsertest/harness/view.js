@@ -9,7 +9,7 @@ const NARROW = { width: 360, height: 740 };
 
 const ALL_RULES = ["wcag2a", "wcag2aa", "wcag21a", "wcag21aa", "wcag22aa", "best-practice"];
 
-// Axe is slow, so it runs once for each theme and width. The other two looks are for screenshots.
+// Two looks cover both themes and both widths. The other two are for screenshots.
 const LOOKS = [
   { name: "dark-wide", colorScheme: "dark", viewport: WIDE },
   { name: "dark-narrow", colorScheme: "dark", viewport: NARROW, checked: true },
@@ -17,16 +17,16 @@ const LOOKS = [
   { name: "light-wide", colorScheme: "light", viewport: WIDE, checked: true },
 ];
 
+// Axe is slow, so only these runs use it on every view and in both looks.
+const AXE_EVERYWHERE = process.env.HAREPOST_RELEASE_CHECK === "true" || Boolean(process.env.SCREENSHOTS);
+
 /**
- * Checks the current view, which must have loaded, in both themes and widths: axe finds nothing,
- * and the page does not scroll sideways. It leaves the page light and wide.
+ * Checks that the current view, which must have loaded, does not scroll sideways at either width.
+ * In `make release-check`, axe must also find nothing in either theme. It leaves the page light and wide.
  * @param {string} name of the screenshots
  */
 export async function checkView(page, name) {
   const dir = process.env.SCREENSHOTS;
-  if (!(await page.evaluate(() => "axe" in window))) {
-    await page.evaluate(readFileSync(axePath, "utf8"));
-  }
   const faults = [];
   for (const look of LOOKS.filter(({ checked }) => checked || dir)) {
     await page.emulateMedia({ colorScheme: look.colorScheme });
@@ -38,11 +38,20 @@ export async function checkView(page, name) {
       await page.screenshot({ path, fullPage, caret: "initial" });
     }
     if (look.checked) {
-      const found = await page.evaluate(findFaults, ALL_RULES);
+      const found = [...(AXE_EVERYWHERE ? await runAxe(page) : []), ...await page.evaluate(findOverflow)];
       faults.push(...found.map((fault) => `${name}, ${look.name}: ${fault}`));
     }
   }
   assert(faults.length === 0, faults.join("\n"));
+}
+
+/** Like checkView, but axe runs at least once. Each page has one such check, of its fullest view. */
+export async function checkPage(page, name) {
+  await checkView(page, name);
+  if (!AXE_EVERYWHERE) {
+    const faults = await runAxe(page);
+    assert(faults.length === 0, `${name}: ${faults.join("\n")}`);
+  }
 }
 
 /** Like checkView, but only if screenshots are wanted: for a view that differs little from a checked one. */
@@ -50,14 +59,23 @@ export async function screenshot(page, name) {
   if (process.env.SCREENSHOTS) await checkView(page, name);
 }
 
-/** Runs in the page. */
-async function findFaults(runOnly) {
-  const { violations } = await axe.run({ runOnly, preload: false, resultTypes: ["violations"] });
-  const faults = violations.flatMap(({ id, nodes }) =>
-    nodes.slice(0, 3).map((node) => `${id} at ${node.target}: ${node.failureSummary}`));
-  for (const box of document.querySelectorAll("html, dialog[open]")) {
-    const excess = box.scrollWidth - box.clientWidth;
-    if (excess > 0) faults.push(`<${box.localName}> is ${excess} px too wide`);
+async function runAxe(page) {
+  if (!(await page.evaluate(() => "axe" in window))) {
+    await page.evaluate(readFileSync(axePath, "utf8"));
   }
-  return faults;
+  return page.evaluate(findViolations, ALL_RULES);
+}
+
+/** Runs in the page. */
+async function findViolations(runOnly) {
+  const { violations } = await axe.run({ runOnly, preload: false, resultTypes: ["violations"] });
+  return violations.flatMap(({ id, nodes }) =>
+    nodes.slice(0, 3).map((node) => `${id} at ${node.target}: ${node.failureSummary}`));
+}
+
+/** Runs in the page. */
+function findOverflow() {
+  return [...document.querySelectorAll("html, dialog[open]")]
+    .filter((box) => box.scrollWidth > box.clientWidth)
+    .map((box) => `<${box.localName}> is ${box.scrollWidth - box.clientWidth} px too wide`);
 }
