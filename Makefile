@@ -16,12 +16,15 @@ OTHER      ?=
 PGO        ?= auto
 NEW        ?= out/bench.txt
 
-# -trimpath lets clones share the build cache.
-# PGO would compile every package a second time, so only tools/build.sh uses it.
-export GOFLAGS := $(shell go env GOFLAGS) -trimpath -pgo=off
+# All targets share one compilation. Only `make build` and `make dist` compile again, with PGO.
+# -trimpath lets clones share it too. The linker would discard the debug data.
+# The compiler and the linker collect no garbage below 1 GiB. Through -toolexec, no test inherits that.
+export GOFLAGS := $(shell go env GOFLAGS) -trimpath -pgo=off -gcflags=all=-dwarf=false '-toolexec=env GOGC=off GOMEMLIMIT=1GiB'
 # The program is shipped without cgo, where Pebble has another allocator. Tests get the same.
 export CGO_ENABLED := 0
 export PGO
+# A server that a test starts does not count the disk's other files; see osfile.AsIfEmpty.
+export HAREPOST_TEST_EMPTY_DISK := true
 
 # $(call GIVEN,N,200) is N if the caller has set it, and otherwise 200.
 GIVEN = $(if $(filter file,$(origin $(1))),$(2),$($(1)))
@@ -45,6 +48,7 @@ help: ## list the targets
 	@echo "           N=30 (crash, torture)  N=200 (cluster-torture)  N=1000 (delivery-model)  N=1000000 (retention, cluster-catchup)  STEPS=1000000 (model)  COUNT=5 (race)  COUNT=10 (microbench)"
 	@echo "           BENCH=Apply (microbench)  OLD=before.txt NEW=out/bench.txt (benchstat)  BENCHFLAGS='--rounds 5 --html out/report.html'"
 
+demo demo-cluster: PGO := off
 demo: build ## watch a real server deliver, retry and replay webhooks
 	bin/harepost demo
 
@@ -63,14 +67,20 @@ dist: ## build archives for Linux and macOS, or PLATFORMS=linux/arm64, with chec
 # or processes, so more of them run at a time than there are CPUs. `make lint` runs vet.
 QUICK = $(shell go list ./... | sed -e '\|/test/e2e|d' -e 's|^github.com/harepost/harepost|.|')
 
-# Less garbage collection in the linker and the tests saves about a fifth of the time.
+# Less garbage collection makes the tests faster.
 test: program ## the quick tests of all packages or PKG=./wal, and smoke tests of the program
-	@GOGC=400 $(GOTEST) -short -p 4 -parallel 8 $(TESTFLAGS) $(call GIVEN,PKG,$(QUICK))
+	@echo "Running the tests. The first run compiles them, which takes a few minutes on two cores."
+	@GOGC=400 tools/progress.sh $(GOTEST) -short -p 4 -parallel 8 $(TESTFLAGS) $(call GIVEN,PKG,$(QUICK))
 
-# These test the program as it is shipped.
-SHIPPED := test-e2e compat crash full-disk cluster-torture outbox-torture outbox-backlog restore-torture cluster-catchup orms openapi-client svix-clients qstash-client qstash-python docs-libraries receivers browser-test console-timing
-$(SHIPPED): build
-$(SHIPPED): export HAREPOST_TEST_PROGRAM := $(CURDIR)/bin/harepost
+# These run the program as a process.
+test-e2e compat crash full-disk cluster-torture outbox-torture restore-torture: program
+orms openapi-client svix-clients qstash-client qstash-python docs-libraries receivers browser-test: program
+
+# These print times, so they run the program as it is shipped.
+SHIPPED := $(CURDIR)/bin/harepost
+TIMED   := outbox-backlog cluster-catchup console-timing
+$(TIMED): build
+$(TIMED): export HAREPOST_TEST_PROGRAM := $(SHIPPED)
 
 # Tests with these names run only in `make release-check`.
 RELEASE_TESTS := ^Test(ReleaseCheck|OlderRelease)
@@ -91,17 +101,16 @@ test-long: export GOGC := 400
 test-long: program ## the tests that `make test` skips or shrinks, or all of PKG=./wal, in full size
 	packages=$$(tools/sized-tests.sh $(QUICK)) && $(GOTEST) -p 4 -parallel 8 -timeout 30m $(call GIVEN,PKG,$$packages) $(TESTFLAGS)
 
-# The benchmark and the tests' own tools are left to `make release-check`.
-CONCURRENT = $(shell tools/concurrent-packages.sh $(filter-out ./bench ./bench/% ./test/%,$(QUICK)))
+# The other folders are left to `make release-check`.
+CONCURRENT = $(shell tools/concurrent-packages.sh $(filter ./wal% ./engine% ./raftstore% ./transport%,$(QUICK)))
 .PHONY: test-race race-packages test-tools
 test-race: export GOGC := 400
 test-race: export GORACE := atexit_sleep_ms=0
-test-race: no-race program ## the quick tests of the packages that start goroutines, or of PKG=./wal, under the race detector
+test-race: no-race program ## the quick tests of wal, engine, raftstore and transport, or of PKG=./api, under the race detector
 	$(RACETEST) -short -p 3 -parallel 4 -timeout 30m $(TESTFLAGS) $(call GIVEN,PKG,$(CONCURRENT))
 
-# Only compiles what test-race and one test of test/e2e need, so that CI can do it while other tests wait.
+# Only compiles what test-race needs, so that CI can do it while other tests wait.
 race-packages:
-	CGO_ENABLED=1 go list $(RACEFLAGS) -export ./cmd/harepost >/dev/null
 	CGO_ENABLED=1 go list $(RACEFLAGS) -export -test $(CONCURRENT) >/dev/null
 
 # They read files outside their module, which the cache does not see.
@@ -112,7 +121,8 @@ test-tools: ## the tests of the module in tools, which also check the chart, the
 .PHONY: release-check
 release-check: export HAREPOST_RELEASE_CHECK := true
 release-check: build collector ## the checks that are too slow for every commit; `.ci/run release-check` installs their tools
-	HAREPOST_TEST_PROGRAM=$(CURDIR)/bin/harepost $(GOTEST) -count=1 -p 1 -parallel 4 -timeout 60m -run '$(RELEASE_TESTS)' ./test/e2e/...
+	$(MAKE) test-e2e browser-test HAREPOST_TEST_PROGRAM=$(SHIPPED)
+	HAREPOST_TEST_PROGRAM=$(SHIPPED) $(GOTEST) -count=1 -p 1 -parallel 4 -timeout 60m -run '$(RELEASE_TESTS)' ./test/e2e/...
 	$(MAKE) race COUNT=1 PKG='$(QUICK)'
 	$(MAKE) microbench-smoke
 	$(MAKE) test-portable-program
@@ -148,12 +158,13 @@ test-portable-program: ## the log, the demos, a kill and a restore on that code
 	$(GOTEST) -tags portable -short $(TESTFLAGS) ./wal
 	$(GOTEST) -tags portable -run 'TestDemo|TestClusterDemoLoses|TestKilledServers|TestRestoreFills' $(TESTFLAGS) ./test/e2e ./cmd/harepost/internal/demo
 
-# The binary that the packages' tests run: without PGO, it shares their compiled code. An unchanged
+# The binary that the tests run: without PGO, it shares their compiled code. An unchanged
 # binary keeps its modification time, so that cached test results stay valid.
 export HAREPOST_TEST_PROGRAM := $(CURDIR)/bin/test/harepost
 program:
 	@mkdir -p bin/test
-	@PGO=off COMMIT=test tools/build.sh bin/test/new
+	@echo "Building bin/test/harepost."
+	@PGO=off COMMIT=test tools/progress.sh tools/build.sh bin/test/new
 	@if cmp -s bin/test/new bin/test/harepost; then rm bin/test/new; else mv bin/test/new bin/test/harepost; fi
 
 race: program ## run all tests in full size COUNT=5 times under the race detector
@@ -168,7 +179,7 @@ ifneq ($(HAVE_RACE),yes)
 	@echo "*** NOT LOOKING FOR DATA RACES: there is no C compiler."
 	@echo "*** The tests run without -race. Install gcc to enable it."
 	@echo
-	@test "$$CI" != true
+	@test "$$HAREPOST_TEST_STRICT" != true
 endif
 
 lint: format vet staticcheck signs ## gofmt, vet, staticcheck and tools/signs; `make -k lint` continues after a failure

@@ -11,4 +11,5 @@ stamp=$(tools/version.sh)
 
 # Without cgo, the Linux program is static, and one machine builds for every platform.
 # docs/contributing/benchmarks.md has the price.
-CGO_ENABLED=0 exec go build -trimpath -buildvcs=false -pgo="${PGO:-auto}" -ldflags="-s -w $stamp" -o "$file" ./cmd/harepost
+CGO_ENABLED=0 exec go build -trimpath -buildvcs=false -pgo="${PGO:-auto}" \
+	-gcflags=all=-dwarf=false -ldflags="-s -w $stamp" -o "$file" ./cmd/harepost

@@ -6,10 +6,10 @@ cd "$(dirname "$0")/$1"
 folder=$1
 shift
 
-# missing reports a missing requirement and exits. With CI=true that is a failure.
+# missing reports a missing requirement and exits. With HAREPOST_TEST_STRICT=true that is a failure.
 missing() {
 	echo "SKIPPED: $1, so the tests of tools/$folder did not run" >&2
-	if [ "${CI:-}" = true ]; then exit 1; fi
+	if [ "${HAREPOST_TEST_STRICT:-}" = true ]; then exit 1; fi
 	exit 0
 }
 

@@ -59,10 +59,10 @@ fi
 
 if [ "$result" != source ]; then
 	cd "$dir/source"
-	# With -trimpath and without PGO, unchanged packages come from the work tree's build cache.
+	# With these flags and without PGO, unchanged packages come from the work tree's build cache.
 	pgo=off
 	if [ "$result" = harepost-pgo ]; then pgo=$(echo cmd/harepost/*.pgo); fi # its name depends on the commit
-	CGO_ENABLED=0 go build -trimpath -buildvcs=true -pgo="$pgo" -o "$new/$result" ./cmd/harepost
+	CGO_ENABLED=0 go build -trimpath -buildvcs=true -pgo="$pgo" -gcflags=all=-dwarf=false -ldflags=-w -o "$new/$result" ./cmd/harepost
 	mv "$new/$result" "$dir/"
 fi
 echo "$dir/$result"

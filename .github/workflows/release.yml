@@ -16,7 +16,7 @@ defaults:
 jobs:
   check:
     runs-on: ubuntu-24.04
-    timeout-minutes: 180
+    timeout-minutes: 240
     permissions:
       contents: read
     steps:
@@ -56,7 +56,7 @@ jobs:
       - name: Test the program that is shipped
         run: |
           make build
-          HAREPOST_TEST_PROGRAM="$PWD/bin/harepost" CGO_ENABLED=0 go test -trimpath -pgo=off ./test/smoke
+          HAREPOST_TEST_PROGRAM="$PWD/bin/harepost" CGO_ENABLED=0 go test -trimpath -pgo=off -gcflags=all=-dwarf=false ./test/smoke
       - name: Build the archives, the image and the chart
         run: tools/release.sh build "$TAG"
 

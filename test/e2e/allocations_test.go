@@ -13,9 +13,9 @@ import (
 	"github.com/harepost/harepost/test/svixuser"
 )
 
-// This counts in the program as it is shipped, because its profile changes what the compiler keeps on
-// the stack. The requests come one at a time, so each pays for a whole commit. Periodic work only adds
-// to a count, so the lowest of several counts decides.
+// This counts in a process, so that `make release-check` counts in the shipped program, whose profile
+// changes what the compiler keeps on the stack. The requests come one at a time, so each pays for a
+// whole commit. Periodic work only adds to a count, so the lowest of several counts decides.
 func TestAllocationsFromRequestToRecord(t *testing.T) {
 	t.Parallel()
 	s := startServer(t, "--dev", "--data-dir", t.TempDir())

@@ -31,7 +31,7 @@ func buildSettings(t *testing.T, program string) map[string]string {
 }
 
 // pgoOfTestedProgram returns the variable with which a build finds its packages in the cache.
-// `make test-e2e` tests a program with PGO, and plain `go test` one without.
+// `make release-check` tests a program with PGO, and `make test-e2e` one without.
 func pgoOfTestedProgram(t *testing.T) string {
 	t.Helper()
 	if buildSettings(t, harnesstest.Program(t))["-pgo"] == "" {

@@ -8,27 +8,28 @@ import (
 	"testing"
 )
 
-// inCI reports whether every test has to run, and in full.
-func inCI() bool { return os.Getenv("CI") == "true" }
+// isStrict reports whether every test has to run, and in full. .ci/run asks for that. The variable CI
+// would not do: every hosted service sets it, also for a user who is not root.
+func isStrict() bool { return os.Getenv("HAREPOST_TEST_STRICT") == "true" }
 
-// Missing skips the test with a message that names the missing requirement. With CI=true it fails
-// the test.
+// Missing skips the test with a message that names the missing requirement. With
+// HAREPOST_TEST_STRICT=true it fails the test.
 func Missing(t testing.TB, format string, args ...any) {
 	t.Helper()
 	text := fmt.Sprintf(format, args...)
-	if inCI() {
-		t.Fatal("cannot be skipped with CI=true: " + text)
+	if isStrict() {
+		t.Fatal("cannot be skipped with HAREPOST_TEST_STRICT=true: " + text)
 	}
 	t.Skip(text)
 }
 
-// LeaveOut logs which part of the test does not run, and why. Where CI is true it
+// LeaveOut logs which part of the test does not run, and why. With HAREPOST_TEST_STRICT=true it
 // fails the test, which continues.
 func LeaveOut(t testing.TB, format string, args ...any) {
 	t.Helper()
 	text := fmt.Sprintf(format, args...)
-	if inCI() {
-		t.Error("cannot be left out with CI=true: " + text)
+	if isStrict() {
+		t.Error("cannot be left out with HAREPOST_TEST_STRICT=true: " + text)
 		return
 	}
 	t.Log("left out: " + text)

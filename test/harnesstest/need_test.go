@@ -41,7 +41,8 @@ func resultOf(f func(testing.TB)) string {
 	return r.result
 }
 
-func TestMissingToolFailsOnlyInCI(t *testing.T) {
+func TestMissingToolFailsOnlyIfStrict(t *testing.T) {
+	t.Setenv("CI", "true") // as every hosted service does
 	dir := t.TempDir()
 	if err := os.WriteFile(filepath.Join(dir, "present"), []byte("#!/bin/sh\n"), 0o700); err != nil {
 		t.Fatal(err)
@@ -53,18 +54,18 @@ func TestMissingToolFailsOnlyInCI(t *testing.T) {
 		"absent":   func(t testing.TB) { Need(t, "present", "absent-1", "absent-2") },
 		"present":  func(t testing.TB) { Need(t, "present") },
 	}
-	f := func(ci, helper, want, text string) {
+	f := func(strict, helper, want, text string) {
 		t.Helper()
-		t.Setenv("CI", ci)
+		t.Setenv("HAREPOST_TEST_STRICT", strict)
 		if got := resultOf(helpers[helper]); !strings.HasPrefix(got, want) || !strings.Contains(got, text) {
-			t.Errorf("%s with CI=%q: %q, want %q with %q", helper, ci, got, want, text)
+			t.Errorf("%s with HAREPOST_TEST_STRICT=%q: %q, want %q with %q", helper, strict, got, want, text)
 		}
 	}
-	for _, ci := range []string{"", "false"} {
-		f(ci, "missing", "skipped: ", "no disk")
-		f(ci, "leaveout", "logged: ", "no disk")
-		f(ci, "absent", "skipped: ", "install absent-1, absent-2")
-		f(ci, "present", "continued", "")
+	for _, strict := range []string{"", "false"} {
+		f(strict, "missing", "skipped: ", "no disk")
+		f(strict, "leaveout", "logged: ", "no disk")
+		f(strict, "absent", "skipped: ", "install absent-1, absent-2")
+		f(strict, "present", "continued", "")
 	}
 	f("true", "missing", "ended: ", "no disk")
 	f("true", "leaveout", "failed: ", "no disk")
@@ -74,7 +75,7 @@ func TestMissingToolFailsOnlyInCI(t *testing.T) {
 
 // Administrators' commands are not on everyone's PATH.
 func TestNeedFindsCommandsInSbin(t *testing.T) {
-	t.Setenv("CI", "true")
+	t.Setenv("HAREPOST_TEST_STRICT", "true")
 	t.Setenv("PATH", "/usr/bin:/bin")
 	Need(t, "ip", "losetup")
 	if path := os.Getenv("PATH"); path != "/usr/bin:/bin:/usr/sbin:/sbin" {

@@ -46,11 +46,11 @@ func wantResult(t *testing.T, helper func(testing.TB), prefix, text string) {
 	}
 }
 
-func TestMissingHistoryFailsOnlyInCI(t *testing.T) {
+func TestMissingHistoryFailsOnlyIfStrict(t *testing.T) {
 	enterModuleWithoutHistory(t)
 	t.Setenv("HAREPOST_RELEASE_CHECK", "true")
-	for ci, want := range map[string]string{"": "skipped: ", "true": "ended: "} {
-		t.Setenv("CI", ci)
+	for strict, want := range map[string]string{"": "skipped: ", "true": "ended: "} {
+		t.Setenv("HAREPOST_TEST_STRICT", strict)
 		wantResult(t, func(t testing.TB) { LastReleased(t) }, want, "commit 2222222 is not in this clone")
 		wantResult(t, olderReleaseIn("TestOlderReleaseWorks"), want, "commit 1111111 is not in this clone")
 	}
@@ -58,7 +58,7 @@ func TestMissingHistoryFailsOnlyInCI(t *testing.T) {
 
 func TestReleasedBuildsOnlyForReleaseCheck(t *testing.T) {
 	enterModuleWithoutHistory(t)
-	t.Setenv("CI", "true")
+	t.Setenv("HAREPOST_TEST_STRICT", "true")
 	t.Setenv("HAREPOST_RELEASE_CHECK", "")
 	wantResult(t, olderReleaseIn("TestOlderReleaseWorks"), "skipped: ", "make release-check runs it")
 	wantResult(t, olderReleaseIn("TestUpgradeWorks"), "ended: ", "begin its name with TestOlderRelease")

@@ -21,11 +21,11 @@ import (
 
 const chart = "../../deploy/helm/harepost"
 
-// needHelm skips the test without helm, or fails it with CI=true.
+// needHelm skips the test without helm, or fails it with HAREPOST_TEST_STRICT=true.
 func needHelm(t *testing.T) {
 	t.Helper()
 	if _, err := exec.LookPath("helm"); err != nil {
-		if os.Getenv("CI") == "true" {
+		if os.Getenv("HAREPOST_TEST_STRICT") == "true" {
 			t.Fatal("install helm")
 		}
 		t.Skip("install helm")

@@ -91,8 +91,8 @@ test("an exemption without a file fails", () => {
 
 test("only files of commit 7bdc293 are exempt", (t) => {
   const git = spawnSync("git", ["ls-tree", "-r", "--full-tree", "--name-only", "7bdc293"], { cwd: HERE, encoding: "utf8" });
-  if (git.status !== 0 && process.env.CI !== "true") return t.skip("the commit is not in this clone");
-  assert.equal(git.status, 0, `cannot be skipped with CI=true: fetch the whole history: ${git.error ?? git.stderr}`);
+  if (git.status !== 0 && process.env.HAREPOST_TEST_STRICT !== "true") return t.skip("the commit is not in this clone");
+  assert.equal(git.status, 0, `cannot be skipped with HAREPOST_TEST_STRICT=true: fetch the whole history: ${git.error ?? git.stderr}`);
   const released = git.stdout.split("\n");
   const exempt = readFileSync(path.join(HERE, "exempt.txt"), "utf8").match(/^[^#\s].*/gm) ?? [];
   assert.deepEqual(exempt.filter((file) => !released.includes(file)), [], "a new file must pass the checks");

@@ -4,10 +4,10 @@
 set -eu
 cd "$(dirname "$0")"
 
-# missing reports a missing requirement and exits. With CI=true that is a failure.
+# missing reports a missing requirement and exits. With HAREPOST_TEST_STRICT=true that is a failure.
 missing() {
 	echo "SKIPPED: $1, so no client was generated" >&2
-	if [ "${CI:-}" = true ]; then exit 1; fi
+	if [ "${HAREPOST_TEST_STRICT:-}" = true ]; then exit 1; fi
 	exit 0
 }
 

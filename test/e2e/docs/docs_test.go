@@ -6,7 +6,7 @@
 //
 //	sh                    run by bash; it must exit with status 0
 //	sh exit=5             it must exit with this status
-//	sh needs=node         skipped if node is not installed; with CI=true that fails the test
+//	sh needs=node         skipped if node is not installed; with HAREPOST_TEST_STRICT=true that fails the test
 //	sh library=node       skipped unless $DOCS_NODE_MODULES names a folder with its packages
 //	sh library=python     skipped unless $DOCS_PYTHONPATH lists its libraries; see make docs-libraries
 //	sh server             runs in its own terminal until the document ends

@@ -21,7 +21,7 @@ import (
 	"github.com/harepost/harepost/test/svixuser"
 )
 
-// raceProgram builds the program with the race detector, from the packages that `make test-race` compiles.
+// raceProgram builds the program with the race detector, which takes minutes.
 func raceProgram(t *testing.T) string {
 	t.Helper()
 	harnesstest.Need(t, "gcc")
@@ -56,7 +56,7 @@ func (r *numberReceiver) handle(w http.ResponseWriter, req *http.Request) {
 }
 
 // The packages' tests look for races in each part. This one looks at the parts as the program wires them.
-func TestMixedLoadOnInstrumentedClusterHasNoDataRace(t *testing.T) {
+func TestReleaseCheckMixedLoadOnInstrumentedClusterHasNoDataRace(t *testing.T) {
 	var receiver numberReceiver
 	target := svixuser.Listen(t, receiver.handle)
 	var exports atomic.Int64
