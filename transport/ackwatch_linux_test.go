@@ -21,6 +21,7 @@ import (
 // The receiver's sockets drop every packet, as a firewall does that has forgotten them.
 func TestSilentlyDroppedConnectionIsReplaced(t *testing.T) {
 	t.Parallel()
+	needDropIncoming(t)
 	ca := newAuthority(t)
 	var cases sync.WaitGroup // each waits for the kernel's retransmissions
 	defer cases.Wait()

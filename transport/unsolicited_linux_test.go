@@ -4,33 +4,53 @@ package transport
 
 import (
 	"bufio"
+	"errors"
 	"io"
 	"net"
 	"net/http"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/harepost/harepost/test/harnesstest"
 )
 
 // dropIncoming makes c's socket drop incoming packets, as if they were still in transit. Writes to
 // c still arrive.
 func dropIncoming(t *testing.T, c net.Conn) {
 	t.Helper()
-	raw, err := tcpOf(c).SyscallConn()
+	if err := attachDropFilter(tcpOf(c)); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// needDropIncoming skips the test where only root may filter a TCP socket, as in newer kernels.
+func needDropIncoming(t *testing.T) {
+	ln, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
 	if err != nil {
 		t.Fatal(err)
+	}
+	defer ln.Close()
+	if err := attachDropFilter(ln); err != nil {
+		harnesstest.Missing(t, "run as root: the test attaches a filter to a socket: %v", err)
+	}
+}
+
+func attachDropFilter(socket syscall.Conn) error {
+	raw, err := socket.SyscallConn()
+	if err != nil {
+		return err
 	}
 	program := unix.SockFprog{Len: 1, Filter: &unix.SockFilter{Code: unix.BPF_RET | unix.BPF_K, K: 0}}
 	var refused error
 	err = raw.Control(func(fd uintptr) {
 		refused = unix.SetsockoptSockFprog(int(fd), unix.SOL_SOCKET, unix.SO_ATTACH_FILTER, &program)
 	})
-	if err != nil || refused != nil {
-		t.Fatal(err, refused)
-	}
+	return errors.Join(err, refused)
 }
 
 // suspected takes the idle connection to req's target from the pool, and forces the check for an
@@ -48,6 +68,7 @@ func suspected(t *testing.T, tr *Transport, req *Request) *conn {
 // A response sent before any of the request arrived is unsolicited, regardless of timing. This
 // holds with and without TLS, and when head and body are written separately.
 func TestUnsolicitedResponsesAreDetected(t *testing.T) {
+	needDropIncoming(t)
 	ca := newAuthority(t)
 	for _, scheme := range []string{"http", "https"} {
 		for _, body := range []string{"{}", strings.Repeat("x", 3*joinedBytes)} {
@@ -143,6 +164,7 @@ func TestSlowResponsesSkipUnsolicitedCheck(t *testing.T) {
 // The 408 with which a server closes an idle connection can cross the request. It is not the
 // request's response, however late it is read.
 func TestRequestThatCrossesA408IsResent(t *testing.T) {
+	needDropIncoming(t)
 	peers := make(chan net.Conn, 2)
 	tr := openPatient(t)
 	req := to(receiver(t, func(c net.Conn) {

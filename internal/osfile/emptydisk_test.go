@@ -4,8 +4,6 @@ import (
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
-
-	"github.com/harepost/harepost/test/must"
 )
 
 // A terabyteDisk has the given free space.
@@ -21,7 +19,9 @@ func (d terabyteDisk) GetDiskUsage(string) (vfs.DiskUsage, error) {
 func TestAsIfEmptyHidesOtherFilesUnlessLittleIsFree(t *testing.T) {
 	for free, total := range map[uint64]uint64{99 << 30: 99 << 30, 1 << 30: 1 << 40} {
 		usage, err := AsIfEmpty(terabyteDisk{freeBytes: free}).GetDiskUsage("data")
-		must.NoError(t, err)
-		must.Equal(t, "the usage", usage, vfs.DiskUsage{TotalBytes: total, AvailBytes: free, UsedBytes: total - free})
+		must(t, err)
+		if want := (vfs.DiskUsage{TotalBytes: total, AvailBytes: free, UsedBytes: total - free}); usage != want {
+			t.Errorf("the usage is %+v, want %+v", usage, want)
+		}
 	}
 }

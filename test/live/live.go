@@ -26,9 +26,9 @@ import (
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/internal/condition"
+	"github.com/harepost/harepost/internal/osfile"
 	"github.com/harepost/harepost/internal/private"
 	"github.com/harepost/harepost/test/cmdtest"
-	"github.com/harepost/harepost/internal/osfile"
 	"github.com/harepost/harepost/transport"
 )
 
