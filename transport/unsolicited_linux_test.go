@@ -35,7 +35,12 @@ func needDropIncoming(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer ln.Close()
-	if err := attachDropFilter(ln); err != nil {
+	c, err := net.DialTCP("tcp", nil, ln.Addr().(*net.TCPAddr)) // a listener may use MPTCP, which takes no filter
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	if err := attachDropFilter(c); err != nil {
 		harnesstest.Missing(t, "run as root: the test attaches a filter to a socket: %v", err)
 	}
 }
