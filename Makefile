@@ -369,7 +369,7 @@ metric-docs: ## generate the table in docs/metrics.md from internal/metricdoc/me
 	$(GOTEST) -count=1 ./internal/metricdoc -run '^TestManualListsEveryMetric$$' -update-manual
 
 .PHONY: help-docs
-help-docs: ## generate the tables in docs/settings.md and docs/command-line.md from the program's help
+help-docs: program ## generate the tables in docs/settings.md and docs/command-line.md from the program's help
 	$(GOTEST) -count=1 ./test/e2e/docs -run '^TestManualListsEvery(Flag|Command)$$' -update-manual
 
 .PHONY: manifests

@@ -2,7 +2,7 @@ package osfile
 
 import "github.com/cockroachdb/pebble/v2/vfs"
 
-// EmptyDiskVariable, with the value "true", makes a server process use [AsIfEmpty]. Only tests and
+// EmptyDiskVariable makes a server process use [AsIfEmpty] if its value is "true". Only tests and
 // demos set it.
 const EmptyDiskVariable = "HAREPOST_TEST_EMPTY_DISK"
 
