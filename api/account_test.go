@@ -65,7 +65,7 @@ func TestKeys(t *testing.T) {
 			t.Errorf("a key in use was never used: %v", k)
 		}
 	}
-	for _, body := range []string{`{`, `[]`, `null`, `{"name":"a","name":"b"}`, `{} {}`} {
+	for _, body := range []string{`{`, `[1]`, `null`, `{"name":"a","name":"b"}`, `{} {}`} {
 		s.do("POST", "/v1/keys", first, body).refused(400)
 	}
 	third := s.do("POST", "/v1/keys", first, `{"label":"ci"}`).want(201)

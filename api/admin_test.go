@@ -75,7 +75,7 @@ func TestAdminAccounts(t *testing.T) {
 		s.do("PATCH", path, adminToken, body).refused(400, words...)
 	}
 	refuse(``, "empty")
-	refuse(`[]`, "an array")
+	refuse(`[1]`, "an array")
 	refuse(`{"name":""}`, "name")
 	refuse(`{"name":4}`, "name", "a number")
 	refuse(`{"suspended":"yes"}`, "suspended", "a string")
@@ -218,7 +218,7 @@ func TestRotateSigningSecret(t *testing.T) {
 	refuse(`{"overlap_seconds":-1}`, "overlap_seconds", "-1")
 	refuse(`{"overlap_seconds":"1"}`, "overlap_seconds", "a string")
 	refuse(`{"overlap_seconds":0.5}`, "overlap_seconds")
-	refuse(`[]`)
+	refuse(`[1]`)
 	if w := s.do("POST", "/v1/signing-secret/rotate", key, `{"overlap":1}`).want(200)["warnings"]; w == nil {
 		t.Error("no warning of an unknown field")
 	}

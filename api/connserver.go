@@ -89,6 +89,12 @@ func (cs *connServer) serveRequest(ctx *fasthttp.RequestCtx) {
 	cs.serve(ctx)
 }
 
+// renewWriteDeadline is for a response that does not come from the handler: 100 Continue, or an error.
+// fasthttp writes those under the previous response's deadline, which an idle connection has outlived.
+func (cs *connServer) renewWriteDeadline() {
+	cs.conn.SetWriteDeadline(time.Now().Add(cs.o.WriteTimeout)) // fails only if the socket is closed
+}
+
 // printfLogger adapts slog to fasthttp. The messages concern single connections, and contain no
 // request data because of SecureErrorLogMessage.
 type printfLogger struct{ log *slog.Logger }

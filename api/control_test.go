@@ -127,7 +127,7 @@ func TestReplay(t *testing.T) {
 	s.do("POST", "/v1/deliveries/"+pending+"/replay", key, "").refused(409, "pending")
 	s.do("POST", "/v1/deliveries/hr_x/replay", key, "").refused(404)
 	s.do("POST", "/v1/deliveries/"+id+"/replay", s.account(), "").refused(404)
-	s.do("POST", "/v1/deliveries/"+id+"/replay", key, "[]").refused(400)
+	s.do("POST", "/v1/deliveries/"+id+"/replay", key, "[1]").refused(400)
 	s.do("GET", "/v1/deliveries/"+id+"/replay", key, "").refused(405)
 	s.do("POST", "/v1/deliveries/"+id+"/replai", key, "").refused(404)
 }
@@ -284,7 +284,8 @@ func TestBulkRejectsMistypedRequests(t *testing.T) {
 	}
 	body(``, "empty")
 	body(`{}`, "filter is missing", "{}")
-	body(`[]`, "an array")
+	body(`[]`, "filter is missing")
+	body(`[1]`, "an array")
 	body(`{"filter":null}`, "filter", "null")
 	body(`{"filter":"all"}`, "filter", "a string")
 	body(`{"fliter":{}}`, "unknown field", "fliter")

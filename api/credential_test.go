@@ -131,7 +131,7 @@ func TestInvalidCredentialOrFormatNamesItsField(t *testing.T) {
 	t.Parallel()
 	s, key := startDev(t)
 	for body, words := range map[string]string{
-		`[]`: "body", `{"origins":["https://a.example"]}`: "oauth, mtls or both", `{"oauth":{}}`: "origins", `{"origin":[]}`: "not a known field",
+		`[1]`: "body", `{"origins":["https://a.example"]}`: "oauth, mtls or both", `{"oauth":{}}`: "origins", `{"origin":[]}`: "not a known field",
 		`{"origins":["https://a.example"],"oauth":{"client_secret":7}}`:          "oauth.client_secret",
 		`{"origins":["https://a.example"],"mtls":{"identity":"` + hidden + `"}}`: "mtls.identity",
 		credentialFor("http://user:"+hidden+"@", "https://a.example"):            "oauth.token_url",

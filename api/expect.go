@@ -10,6 +10,7 @@ import (
 // expect handles "Expect: 100-continue". It returns 100, or an error status if the headers alone
 // decide the request. fasthttp then sends the response written here and closes the connection.
 func (cs *connServer) expect(ctx *fasthttp.RequestCtx) int {
+	cs.renewWriteDeadline()
 	c := cs.newCall(ctx)
 	p := cs.certainRefusal(c)
 	if p == nil {

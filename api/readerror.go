@@ -25,6 +25,7 @@ func (cs *connServer) serveError(ctx *fasthttp.RequestCtx, err error) {
 
 // refuseUnread responds to a request whose body has not been read. r may be nil.
 func (cs *connServer) refuseUnread(ctx *fasthttp.RequestCtx, r *web.Resource, p *problem.Problem) {
+	cs.renewWriteDeadline()
 	if cs.head.kept != nil {
 		cs.head.kept.CopyTo(&ctx.Request.Header)
 	}

@@ -127,6 +127,14 @@ func TestScheduleFollowsItsReceiver(t *testing.T) {
 	s.do("PUT", path, key, rareSchedule).wantParts(200, "no longer have QStash's headers")
 }
 
+func TestScheduleThatIsWrittenBackWarnsOfItsLostBody(t *testing.T) {
+	t.Parallel()
+	s, key := startDev(t)
+	s.do("PUT", "/v1/schedules/a", key, `{"cron":"@yearly","send":{"target":"http://127.0.0.1:9999/","body":{"a":1}}}`).want(201)
+	read := s.do("GET", "/v1/schedules/a", key, "").body
+	s.do("PUT", "/v1/schedules/b", key, read).wantParts(201, "the schedule now sends no body")
+}
+
 func TestScheduleIsRefusedWithTheNameOfItsField(t *testing.T) {
 	t.Parallel()
 	s := startServer(t, Options{Dev: true}, nil)
@@ -135,7 +143,7 @@ func TestScheduleIsRefusedWithTheNameOfItsField(t *testing.T) {
 	for body, want := range map[string]string{
 		`{` + send + `}}`:                                                       "cron is missing",
 		`{"cron":"@daily"}`:                                                     "send is missing",
-		`{"cron":"@daily","send":[]}`:                                           "invalid send",
+		`{"cron":"@daily","send":[1]}`:                                          "invalid send",
 		`{"cron":"@daily","send":{}}`:                                           "target is missing",
 		`{"cron":"",` + send + `}}`:                                             "invalid cron: it must have 5 fields",
 		`{"cron":"0 25 * * *",` + send + `}}`:                                   "invalid cron: in the hour field",

@@ -52,7 +52,7 @@ func TestEndpointValidationNamesField(t *testing.T) {
 		{"url", `"http://a@b@localhost/@c"`}, {"url", `"http://***@localhost"`}, {"url", `"http://localhost:0"`},
 		{"url", `"http://` + strings.Repeat("u", 8192) + `@localhost"`},
 		{"uid", `"ep_1"`}, {"uid", `"a/b"`}, {"description", `"\u0000"`}, {"disabled", `1`}, {"version", `0`},
-		{"rateLimit", `0`}, {"throttleRate", `65536`}, {"metadata", `[]`},
+		{"rateLimit", `0`}, {"throttleRate", `65536`}, {"metadata", `[1]`},
 		{"filterTypes", `[]`}, {"eventTypes", `["unknown"]`},
 		{"channels", `[]`}, {"channels", `["a","b","c","d","e","f","g","h","i","j","k"]`},
 	} {

@@ -59,7 +59,7 @@ func TestMessageValidationNamesField(t *testing.T) {
 	s := startShop(t)
 	for _, c := range []struct{ field, value string }{
 		{"eventType", `null`}, {"eventType", `"a b"`}, {"eventId", `"msg_1"`}, {"eventId", `""`},
-		{"payload", `null`}, {"payload", `[]`}, {"payload", `"{}"`}, {"transformationsParams", `1`},
+		{"payload", `null`}, {"payload", `[1]`}, {"payload", `"{}"`}, {"transformationsParams", `1`},
 		{"channels", `[]`}, {"channels", `["a","b","c","d","e","f","g","h","i","j","k"]`}, {"application", `"shop"`},
 		{"payloadRetentionPeriod", `0`}, {"payloadRetentionPeriod", `91`},
 		{"payloadRetentionHours", `0`}, {"payloadRetentionHours", `2161`},

@@ -178,6 +178,8 @@ func TestEveryDocumentedSvixResponse(t *testing.T) {
 		r.saw("POST", "/api/v1/app/{app}/endpoint/{endpoint}"+path, scene.do("POST", shopPath+"/endpoint/erp"+path, scene.key, body).status)
 	}
 	r.saw("GET", "/api/v1/app/{app}/conditions", scene.do("GET", shopPath+"/conditions?kind=late", scene.key, "").status)
+	rotated := scene.do("POST", shopPath+"/endpoint/erp/secret/rotate", scene.key, "{}", "User-Agent: svix-libs/2.8.0/javascript")
+	r.saw("POST", "/api/v1/app/{app}/endpoint/{endpoint}/secret/rotate", rotated.status)
 	scene.receiveAndPoll(r)
 	scene.visit(r)
 

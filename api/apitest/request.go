@@ -53,5 +53,10 @@ func (c *Checker) checkRequestBody(op *openapi3.Operation, body []byte) error {
 		return nil
 	}
 	const contentType = "application/json"
-	return c.requests.checkBody(op.RequestBody.Value.Content.Get(contentType).Schema, contentType, body)
+	schema := op.RequestBody.Value.Content.Get(contentType).Schema
+	err := c.requests.checkBody(schema, contentType, body)
+	if err != nil && c.requests.checkBody(schema, contentType, bytes.ReplaceAll(body, []byte("[]"), []byte("{}"))) == nil {
+		return nil // the server reads an empty array as an empty object
+	}
+	return err
 }

@@ -7,6 +7,16 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 )
 
+func TestNewScheduleTakesTheAccountsOwnTimeout(t *testing.T) {
+	s := openShop(t)
+	create := "schedules create @yearly " + s.targetURL + " --paused"
+	s.run("policy set --max-attempts 15", exit.OK)
+	s.run(create, exit.OK, "timeout     15m0s")
+	s.run("policy set --attempt-timeout 25s", exit.OK)
+	s.run(create, exit.OK, "timeout     25s")
+	s.run(create+" --attempt-timeout 1m", exit.OK, "timeout     1m0s")
+}
+
 func TestScheduleCommandsManageASchedule(t *testing.T) {
 	s := openShop(t)
 	const rarely = "'0 0 29 2 */7'" // no test meets a run

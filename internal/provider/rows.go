@@ -34,7 +34,7 @@ var All = []*Provider{{
 		Header: "Stripe-Signature", SignedText: "{timestamp}.{body}", Encoding: "hex", Layout: "t={timestamp},v1={signature}", Separator: ",",
 		ToleranceSeconds: 300, Key: "{body.id}", EventType: "{body.type}",
 	}),
-	parseSecret: parseStripeSecret, awaits: stripeAwaits,
+	parseSecret: refusePrefixes("an API key or an id, not the endpoint's signing secret (whsec_…)", "sk_", "rk_", "pk_", "we_"), awaits: stripeAwaits,
 }, {
 	Name: "github", Title: "GitHub", SecretName: "webhook secret", MaxBodyBytes: 25 << 20,
 	Setup: "Enter the URL and a secret of your choice under Settings, Webhooks of the repository, organization or app.",

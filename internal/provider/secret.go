@@ -62,15 +62,13 @@ func refusePrefixes(what string, prefixes ...string) func(string) (string, error
 	}
 }
 
-func parseStripeSecret(text string) (string, error) {
-	_, err := refusePrefixes("an API key or an id, not the endpoint's signing secret (whsec_…)", "sk_", "rk_", "pk_", "we_")(text)
-	if err == nil && !strings.HasPrefix(text, standardPrefix) {
-		err = errors.New("must be the endpoint's signing secret, with its prefix whsec_")
+// SecretWarning says why a stored secret is probably not the provider's, or returns "". Stripe shows the
+// secret only once the inbox's URL exists, so people begin with a placeholder.
+func (p *Provider) SecretWarning(secret string) string {
+	if p.Name != "stripe" || strings.HasPrefix(secret, standardPrefix) {
+		return ""
 	}
-	if err != nil {
-		return "", err
-	}
-	return text, nil
+	return "the secret lacks the prefix whsec_, so Stripe's requests will be refused: set the endpoint's signing secret once Stripe shows it"
 }
 
 var twilioSID = regexp.MustCompile(`^(AC|SK)[0-9a-f]{32}$`)

@@ -1,7 +1,8 @@
 // Package compat compares this work tree with every release. Users rely on more than Go names:
 // commands and flags, exit statuses, the config file, routes and fields, the bodies of callbacks and
 // events, JSON output, metrics, the outbox table, the chart's values, the URLs of inboxes, the kinds
-// of conditions, and the pages and headings of the manual that released files link to.
+// of conditions, the values that requests may have, and the pages and headings of the manual that
+// released files link to.
 //
 // testdata/releases.txt names the releases. Each release has a folder in testdata, with one file for
 // each of these interfaces that lists the interface's items, such as flags or fields. A test collects

@@ -13,13 +13,13 @@ import (
 // error is a 400 that names its field, and an unread field is a warning.
 type Body struct {
 	*Object
-	rules       bodyRules
-	maxWarnings int
+	rules    bodyRules
+	warnings jsondec.Warnings
 }
 
 // ParseBody reads a body, which must be a JSON object.
 func ParseBody(raw []byte, maxWarnings int) *Body {
-	b := &Body{maxWarnings: maxWarnings}
+	b := &Body{warnings: jsondec.Warnings{Limit: maxWarnings}}
 	b.Object = Parse(&b.rules, raw, TrackUnread)
 	return b
 }
@@ -30,13 +30,19 @@ func (b *Body) Check(err error) { b.rules.check(err) }
 // Err returns the first error. It is for a route without warnings.
 func (b *Body) Err() error { return b.rules.err }
 
-// Finish returns a warning for each unread field, and the first error.
-func (b *Body) Finish() (*jsondec.Warnings, error) {
-	w := &jsondec.Warnings{Limit: b.maxWarnings}
-	for _, name := range b.Unread() {
-		w.UnknownField("", []byte(name))
+// Warn adds a warning, unless it is empty.
+func (b *Body) Warn(text string) {
+	if text != "" {
+		b.warnings.Warn(text)
 	}
-	return w, b.Err()
+}
+
+// Finish returns the warnings, with one for each unread field, and the first error. Call it once.
+func (b *Body) Finish() (*jsondec.Warnings, error) {
+	for _, name := range b.Unread() {
+		b.warnings.UnknownField("", []byte(name))
+	}
+	return &b.warnings, b.Err()
 }
 
 // bodyRules is the Dialect of a Body.

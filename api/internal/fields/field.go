@@ -3,6 +3,7 @@ package fields
 import (
 	"fmt"
 	"math"
+	"slices"
 	"strconv"
 
 	"github.com/harepost/harepost/api/internal/jsondec"
@@ -65,15 +66,26 @@ func (f Field) NotNull() Field {
 	return f
 }
 
-// Fixed records an error if the field has another text than current, which cannot change. An empty
-// string counts as absent, because statically typed clients send "" for a field that they have not set.
-func (f Field) Fixed(current string) {
-	if !f.Given() || f.Raw[0] != '"' {
-		return
+// Ignore is for a field that asks for a change that cannot be made. rule is as for Fail. Releases have
+// applied the rest of such a request, so Ignore returns a warning. If there is no rest, a success would
+// mislead, and it records an error instead.
+func (f Field) Ignore(rule string) (warning string) {
+	if len(f.parent.members) == 1 {
+		f.Fail(rule)
+		return ""
 	}
-	if text := f.Text(); text != "" && text != current {
-		f.Fail(fmt.Sprintf("cannot be changed from %q to %.100q: leave it out", current, text))
+	return f.name + " is ignored, because it " + rule
+}
+
+// Fixed calls Ignore if the field has another text than current, which cannot change, or an alias of it.
+// An empty string counts as absent, because statically typed clients send "" for a field that they have
+// not set.
+func (f Field) Fixed(current string, aliases ...string) (warning string) {
+	text := f.TextIfAny()
+	if text == "" || text == current || slices.Contains(aliases, text) {
+		return ""
 	}
+	return f.Ignore(fmt.Sprintf("cannot be changed from %+.100q to %+.100q: leave it out", current, text))
 }
 
 // is reports whether the value starts with first, and records an error if it has another type.
@@ -99,6 +111,14 @@ func (f Field) LookupText() (text string, ok bool) {
 		return "", false
 	}
 	return string(jsondec.Unquote(f.Raw)), true
+}
+
+// TextIfAny is like Text, but a value of another type is no error.
+func (f Field) TextIfAny() string {
+	if !f.Given() || f.Raw[0] != '"' {
+		return ""
+	}
+	return f.Text()
 }
 
 // OptText is like Text, but returns nil unless the field has a string.
@@ -131,8 +151,9 @@ func (f Field) Int(low, high int) int {
 // AnyInt reads an integer, for a caller that words the error of its range.
 func (f Field) AnyInt() int { return f.Int(math.MinInt, math.MaxInt) }
 
-// RawObject returns the unchanged bytes of an object. They alias the request.
+// RawObject returns the unchanged bytes of an object, or {} for an empty array. They alias the request.
 func (f Field) RawObject() []byte {
+	f.Raw = jsondec.AsObject(f.Raw)
 	if !f.is('{', "an object") {
 		return nil
 	}
@@ -146,7 +167,7 @@ func (f Field) Object() *Object { return f.ObjectWith(0) }
 func (f Field) ObjectWith(options Options) *Object {
 	p := f.parent
 	var members []Member
-	if f.RawObject() != nil {
+	if f.Raw = f.RawObject(); f.Raw != nil {
 		members = p.dialect.Members(f)
 	}
 	o := newObject(p.dialect, p.options|options, new(f), members)

@@ -4,6 +4,8 @@ import (
 	"iter"
 	"slices"
 	"strings"
+
+	"github.com/harepost/harepost/api/internal/jsondec"
 )
 
 // An Object is a JSON object of a request. It aliases the request's bytes.
@@ -20,7 +22,7 @@ type Object struct {
 
 // Parse reads a body, which must be a JSON object.
 func Parse(d Dialect, body []byte, options Options) *Object {
-	return newObject(d, options, nil, d.Members(Field{Raw: body}))
+	return newObject(d, options, nil, d.Members(Field{Raw: jsondec.AsObject(body)}))
 }
 
 func newObject(d Dialect, options Options, of *Field, members []Member) *Object {

@@ -112,10 +112,23 @@ func (d *Decoder) CloseBody(kind string) error {
 	}
 }
 
-// ReadObject reads an object or null. It calls member to read each value.
+// AsObject returns {} for an empty array, which is how PHP writes an empty map. It returns any other
+// text unchanged.
+func AsObject(v []byte) []byte {
+	if len(v) >= 2 && v[0] == '[' && string(bytes.TrimSpace(v[1:])) == "]" {
+		return []byte("{}")
+	}
+	return v
+}
+
+// ReadObject reads an object, an empty array or null. It calls member to read each value.
 func (d *Decoder) ReadObject(field string, member func(name []byte) error) error {
 	if d.Peek() != '{' {
-		return d.nullOr(field, "an object")
+		v, err := d.Value()
+		if err != nil || v.Kind() == 'n' || AsObject(v)[0] == '{' {
+			return err
+		}
+		return problem.Invalid(field, KindName(v), "an object")
 	}
 	var seen memberNames
 	return d.Members(func(quoted jsontext.Value) error {
@@ -133,19 +146,14 @@ func (d *Decoder) ReadObject(field string, member func(name []byte) error) error
 
 // ReadArray reads an array or null. It calls element to read each value.
 func (d *Decoder) ReadArray(field, allowed string, element func() error) error {
-	if d.Peek() != '[' {
-		return d.nullOr(field, allowed)
+	switch d.Peek() {
+	case '[':
+		return d.Elements(element)
+	case 'n':
+		_, err := d.Value()
+		return err
 	}
-	return d.Elements(element)
-}
-
-// nullOr reads a value, and returns an error unless it is null.
-func (d *Decoder) nullOr(field, allowed string) error {
-	if d.Peek() != 'n' {
-		return d.Refuse(field, allowed)
-	}
-	_, err := d.Value()
-	return err
+	return d.Refuse(field, allowed)
 }
 
 // Refuse reads a value of the wrong type, and returns the error for it.

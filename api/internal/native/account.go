@@ -127,7 +127,7 @@ func (h *Handlers) ChangeAccount(c *web.Call) error {
 	}
 	in := c.Body()
 	change := readAccountChange(in)
-	in.Field("account_id").Fixed(id.String())
+	in.Warn(in.Field("account_id").Fixed(id.String()))
 	w, err := in.Finish()
 	if err != nil {
 		return err

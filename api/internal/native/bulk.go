@@ -98,7 +98,11 @@ func (k *bulkRequest) read(in *fields.Body) error {
 const anyFilter = "an object; {} matches everything"
 
 func (k *bulkRequest) readFilter(in *fields.Body) {
-	for name, value := range refuseNull(in.Field("filter"), anyFilter).Object().All() {
+	filter := in.Field("filter")
+	if filter.Present() && filter.Raw[0] != '{' { // not even an empty list, which may be meant to match nothing
+		filter.WrongType(anyFilter)
+	}
+	for name, value := range filter.Object().All() {
 		if !isFilterField(name) { // report the name before the value's type
 			in.Check(unknownFilterField(name))
 		}

@@ -57,7 +57,7 @@ func (h *Handlers) createQueue(c *web.Call) error {
 func (h *Handlers) changeQueue(c *web.Call) error {
 	in := c.Body()
 	change := sendreq.ReadQueueChange(in)
-	in.Field("name").Fixed(c.PathValue("name"))
+	in.Warn(in.Field("name").Fixed(c.PathValue("name")))
 	w, err := in.Finish()
 	if err != nil {
 		return err

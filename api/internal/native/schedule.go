@@ -1,6 +1,7 @@
 package native
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/base64"
 	"errors"
@@ -76,7 +77,10 @@ func (h *Handlers) storeSchedule(c *web.Call, id string, whole bool) error {
 	in := c.Body()
 	q := readSchedule(in)
 	if !whole { // a PUT may create a copy of another schedule
-		in.Field("id").Fixed(id)
+		in.Warn(in.Field("id").Fixed(id))
+	}
+	if size := in.Field("body_bytes"); size.Given() && string(size.Raw) != "0" && q.send != nil && !bytes.Contains(q.send, []byte(`"body"`)) {
+		in.Warn("the schedule now sends no body: its send was replaced by one that was read from the API, which shows neither body nor headers")
 	}
 	w, err := in.Finish()
 	switch {

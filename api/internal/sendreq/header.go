@@ -1,6 +1,7 @@
 package sendreq
 
 import (
+	"bytes"
 	"strconv"
 	"strings"
 
@@ -37,6 +38,35 @@ func hasPrefix(b []byte, prefix string) bool {
 
 func isContentType(name string) bool {
 	return len(name) == len("Content-Type") && strings.EqualFold(name, "Content-Type")
+}
+
+func isFormType(value string) bool {
+	kind, _, _ := strings.Cut(value, ";")
+	kind = strings.TrimSpace(kind)
+	return strings.EqualFold(kind, "application/x-www-form-urlencoded") || strings.EqualFold(kind, "multipart/form-data")
+}
+
+// looksLikeJSON reports whether a body begins and ends as an object or an array does. Parsing it would
+// cost every such send a second pass.
+func looksLikeJSON(body []byte) bool {
+	body = bytes.TrimSpace(body)
+	last := len(body) - 1
+	return last > 0 && (body[0] == '{' && body[last] == '}' || body[0] == '[' && body[last] == ']')
+}
+
+// finishContentType gives a JSON value its default Content-Type. Other JSON only gets a warning, because
+// programs may depend on what is sent. Express, for one, ignores such a body and still responds with 200.
+func (r *Request) finishContentType() {
+	switch {
+	case r.jsonBody && !r.hasContentType:
+		r.Send.Headers = append(r.Send.Headers, engine.Header{Name: "Content-Type", Value: "application/json"})
+	case !looksLikeJSON(r.Send.Body):
+	case !r.hasContentType:
+		r.Warn("body is JSON in a string, so it is sent without a Content-Type, and the receiver may ignore it: " +
+			"add the header Content-Type: application/json, or give body as an object")
+	case r.isForm:
+		r.Warn("body is sent as JSON, but its Content-Type is a form's: give body as a string such as a=1&b=2, or change the header")
+	}
 }
 
 func (r *Request) readHeaders() error {
@@ -105,7 +135,9 @@ func (r *Request) addHeader(field, name, value string) error {
 		r.Warn("header " + problem.Quote([]byte(name)) + " is not forwarded")
 		return nil
 	}
-	r.hasContentType = r.hasContentType || isContentType(name)
+	if isContentType(name) {
+		r.hasContentType, r.isForm = true, isFormType(value)
+	}
 	r.Send.Headers = append(r.Send.Headers, engine.Header{Name: name, Value: value})
 	return nil
 }

@@ -130,3 +130,25 @@ func TestReceipt(t *testing.T) {
 	f(`"idempotency_key":"k"`, true, `,"idempotency_key":"k","duplicate":true`)
 	f(`"x":1`, false, `,"warnings":["unknown field \"x\" ignored"]`)
 }
+
+func TestJSONThatTheReceiverMayIgnoreGetsAWarning(t *testing.T) {
+	const form = `"headers":{"content-type":"application/x-www-form-urlencoded; charset=utf-8"},`
+	for members, want := range map[string]string{
+		`"body":"{\"a\":1}\n"`:                                "Content-Type: application/json",
+		`"body":"[1]"`:                                        "Content-Type: application/json",
+		`"body":"e30=","body_encoding":"base64"`:              "Content-Type: application/json",
+		form + `"body":{"a":1}`:                               "a form's",
+		form + `"body":"{}"`:                                  "a form's",
+		form + `"body":"a=1"`:                                 "",
+		`"body":{"a":1}`:                                      "",
+		`"body":"[info] text"`:                                "",
+		`"body":"{}","headers":{"Content-Type":"text/plain"}`: "",
+	} {
+		if got := strings.Join(mustDecode(t, with(members)).Warnings.Texts(), "; "); !strings.Contains(got, want) || want == "" && got != "" {
+			t.Errorf("%s: the warnings are %q, want %q", members, got, want)
+		}
+	}
+	if headers := mustDecode(t, with(`"body":"{}"`)).Send.Headers; len(headers) > 0 {
+		t.Errorf("a string is sent with %v", headers)
+	}
+}

@@ -35,6 +35,7 @@ type sendFields struct {
 	jsonBody       bool   // body was written as JSON, not as a string
 	base64         bool   // body_encoding
 	hasContentType bool   // the caller set Content-Type
+	isForm         bool   // that Content-Type is a form's
 	key            []byte
 
 	headerCount, headerBytes int // including the headers that are not forwarded
@@ -228,7 +229,7 @@ func (r *Request) decodeBody() error {
 
 func (r *Request) readMetadata() error {
 	v, err := r.Value()
-	switch {
+	switch v = jsondec.AsObject(v); {
 	case err != nil:
 		return err
 	case v.Kind() == 'n':
@@ -324,9 +325,7 @@ func (r *Request) finish(header []byte, now time.Time) error {
 	if err := r.finishBody(); err != nil {
 		return err
 	}
-	if r.jsonBody && !r.hasContentType {
-		r.Send.Headers = append(r.Send.Headers, engine.Header{Name: "Content-Type", Value: "application/json"})
-	}
+	r.finishContentType()
 	if err := r.setIdempotencyKey(header); err != nil {
 		return err
 	}

@@ -183,7 +183,7 @@ func updateApp(c *rest.Call, in *fields.Object, upsert bool, change func(*fanout
 		return err
 	}
 	app, created, err := c.Engine.Catalog().UpdateApp(c.Context, c.Account, c.PathValue("app"), upsert, func(app *fanout.App) error {
-		err := c.KeepID(in, "app", fanout.AppPrefix, app.ID)
+		err := c.KeepID(in, fanout.AppPrefix, app.ID, app.UID)
 		change(app)
 		return err
 	})

@@ -158,7 +158,7 @@ func replaceEventType(c *rest.Call) error {
 	}
 	in := c.Body()
 	in.Field("description").Required()
-	in.Field("name").Fixed(c.PathValue("name"))
+	c.Warn(in.Field("name").Fixed(c.PathValue("name")))
 	given := readEventType(in)
 	return updateEventType(c, true, func(t *fanout.EventType) {
 		given.Name, given.CreatedAt, given.UpdatedAt = c.PathValue("name"), t.CreatedAt, t.UpdatedAt
@@ -171,7 +171,7 @@ func patchEventType(c *rest.Call) error {
 	for _, name := range []string{"description", "archived", "deprecated"} {
 		in.Field(name).NotNull()
 	}
-	in.Field("name").Fixed(c.PathValue("name"))
+	c.Warn(in.Field("name").Fixed(c.PathValue("name")))
 	given := readEventType(in)
 	return updateEventType(c, false, func(t *fanout.EventType) {
 		fields.Patch(in, &t.Description, given.Description, "description")

@@ -102,7 +102,8 @@ equal(ids(await endpoint.list("shop")), [erp.id]);
 
 // Secrets and headers
 const oldSecret = await endpoint.getSecret("shop", "erp");
-await endpoint.rotateSecret("shop", "erp", {});
+const rotated = await endpoint.rotateSecret("shop", "erp", {});
+equal(rotated, library === "svix1" ? undefined : await endpoint.getSecret("shop", "erp"));
 const newSecret = await endpoint.getSecret("shop", "erp");
 notEqual(newSecret.key, oldSecret.key);
 await endpoint[setHeaders]("shop", "erp", { headers: { Authorization: "Bearer erp", "X-Old": "1" } });

@@ -151,6 +151,16 @@ test("an edit keeps hidden values and the fields without a control", async (t) =
   assert.equal(await field(page, "Target URL").count(), 0);
 });
 
+test("a new schedule takes the account's own timeout", async (t) => {
+  const account = await createAccount(server);
+  await account.api("PATCH", "/v1/default-policy", { timeout_ms: 25_000 });
+  const page = await openConsole(t, server, account.key, "/schedules/-/new");
+  await field(page, "Cron expression").fill("@yearly");
+  await field(page, "Target URL").fill(`${receiver.url}/report`);
+  await button(page, "Create").click();
+  await see(page, /^Timeout25\ss$/);
+});
+
 test("the operator pages and filters an account's schedules, and manages its queues", async (t) => {
   const account = await createAccount(server, "Initech");
   await Promise.all(Array.from({ length: 52 }, (_, i) => account.api("PUT", `/v1/schedules/report-${100 + i}`, {

@@ -122,10 +122,8 @@ func updateSettings(c *rest.Call, partial bool) error {
 	in := c.Body()
 	given, secret := readSettings(c, in, partial), in.Field("secret")
 	e, created, err := update(c, !partial, given.restriction, func(c *rest.Call, e *fanout.Endpoint) error {
-		if err := c.KeepID(in, "endpoint", fanout.EndpointPrefix, e.ID); err != nil {
-			return err
-		}
-		if err := keepSecret(c, secret, e); err != nil {
+		keepSecret(c, secret, e)
+		if err := c.KeepID(in, fanout.EndpointPrefix, e.ID, e.UID); err != nil {
 			return err
 		}
 		return given.apply(c, e)
@@ -136,28 +134,26 @@ func updateSettings(c *rest.Call, partial bool) error {
 	return jsonenc.Respond(c.HTTP, rest.CreatedOrOK(created), showEndpoint(c, &e))
 }
 
-// keepSecret refuses a PATCH with another secret than the endpoint has. A PUT only gets a warning: Svix
-// accepts it, and it may repeat the request that created the endpoint, from before a rotation.
-func keepSecret(c *rest.Call, f fields.Field, e *fanout.Endpoint) error {
-	const rule = "cannot be changed here: leave it out, or send it as key to the endpoint's /secret/rotate"
-	if f.Text() == "" {
-		return c.Err()
+// keepSecret gives a secret to the endpoint that a PUT creates, and ignores every other one. A program
+// may repeat the request that created the endpoint, with a placeholder or a secret from before a rotation.
+func keepSecret(c *rest.Call, f fields.Field, e *fanout.Endpoint) {
+	if f.TextIfAny() == "" {
+		return
 	}
-	secret := readSecret(f)
+	secret, err := fanout.ParseSecret(f.Text())
+	mayChange := c.May(rest.ManageEndpointSecret)
+	mayCompare := mayChange || c.May(rest.ViewEndpointSecret) // or the warning would confirm a guess
 	switch {
-	case c.Err() != nil:
-		return c.Err()
-	case !c.May(rest.ManageEndpointSecret):
-		return rest.ErrForbidden
-	case len(e.Secrets) == 0:
-		e.Secrets = []account.Secret{{Text: secret, CreatedAt: c.Now}}
-	case e.Secrets[0].Text == secret:
-	case c.HTTP.IsPatch():
-		return rest.Invalid(rule, "body", "secret")
+	case len(e.Secrets) > 0 && mayCompare && e.Secrets[0].Text == secret:
+	case len(e.Secrets) > 0:
+		c.Warn(f.Ignore("cannot be changed here: leave it out, or send it as key to the endpoint's /secret/rotate"))
+	case !mayChange:
+		c.Warn("the endpoint has got a random secret, because this token may not choose one")
+	case err != nil:
+		c.Warn("the endpoint has got a random secret, because the given one is not valid: " + err.Error())
 	default:
-		c.Warn("the secret is ignored, because it " + rule)
+		e.Secrets = []account.Secret{{Text: secret, CreatedAt: c.Now}}
 	}
-	return nil
 }
 
 // update changes the endpoint of the path if the request is valid, and maintains its restriction.

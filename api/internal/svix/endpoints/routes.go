@@ -74,6 +74,7 @@ func Routes() []rest.Route {
 			ID: "rotateEndpointSecret", Tag: "Endpoints", Summary: "Rotate an endpoint's secret",
 			Description: "Attempts are signed with the old secret too until its grace period ends. At most 10 old secrets can sign.",
 			Params:      []string{"IdempotencyKey"}, OptionalIn: "Rotation", Responses: []string{"Done"},
+			Out: web.Out(200, "EndpointSecret", "The new key, only for Svix's libraries from 2.8 on, and if the caller may read secrets"),
 		}},
 		{Method: "GET", Path: one + "/headers", Access: rest.ViewBase, Scope: web.Read, Handler: getHeaders, Doc: web.Doc{
 			ID: "getEndpointHeaders", Tag: "Endpoints", Summary: "Get an endpoint's headers",

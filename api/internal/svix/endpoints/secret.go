@@ -1,6 +1,7 @@
 package endpoints
 
 import (
+	"fmt"
 	"strings"
 	"time"
 
@@ -56,7 +57,19 @@ func rotateSecret(c *rest.Call) error {
 		return err
 	}
 	// A secret cannot steer a request, so not even a customer's rotation restricts the endpoint.
-	return c.NoContent(c.Engine.Catalog().RotateSecret(c.Context, c.Account, c.App.ID, c.PathValue("endpoint"), key, grace, false))
+	err := c.Engine.Catalog().RotateSecret(c.Context, c.Account, c.App.ID, c.PathValue("endpoint"), key, grace, false)
+	if err == nil && expectsRotatedKey(c) && c.May(rest.ViewEndpointSecret) {
+		return getSecret(c)
+	}
+	return c.NoContent(err)
+}
+
+// expectsRotatedKey reports whether the caller is one of Svix's libraries from 2.8 on, which read the new
+// key of an application's endpoint from the response. Other clients rely on the released 204.
+func expectsRotatedKey(c *rest.Call) bool {
+	var major, minor int
+	_, err := fmt.Sscanf(string(c.HTTP.UserAgent()), "svix-libs/%d.%d", &major, &minor)
+	return err == nil && (major > 2 || major == 2 && minor >= 8) && c.PathValue("app") != ""
 }
 
 // readSecret returns the canonical text of a secret, or "" if the request has none.

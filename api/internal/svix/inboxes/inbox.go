@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"regexp"
 	"time"
 
 	"github.com/valyala/fasthttp"
@@ -16,6 +17,7 @@ import (
 	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/internal/dryrun"
+	"github.com/harepost/harepost/internal/inbox"
 	"github.com/harepost/harepost/internal/locator"
 	"github.com/harepost/harepost/internal/phrase"
 	"github.com/harepost/harepost/internal/private"
@@ -41,7 +43,7 @@ type inboxJSON struct {
 	// When it last accepted a request
 	LastReceivedAt rest.Time `json:"lastReceivedAt" schema:"$ref: OptionalTime"`
 	// What may keep webhooks from arriving
-	Warnings  []string          `json:"warnings,omitempty" schema:"maxItems: 8"`
+	Warnings  []string          `json:"warnings,omitempty" schema:"maxItems: 10"`
 	Metadata  map[string]string `json:"metadata"`
 	CreatedAt rest.Time         `json:"createdAt"` // When it was created
 	UpdatedAt rest.Time         `json:"updatedAt"` // When it was last changed
@@ -57,6 +59,17 @@ func (h Handlers) shownURL(c *rest.Call, app *fanout.App) string {
 
 // maxCheckedEndpoints bounds the endpoints of an inbox that its warnings cover.
 const maxCheckedEndpoints = 10
+
+// variable matches the variables of an inbox's other rules, such as {query.token}.
+var variable = regexp.MustCompile(`\{(query|header|body)[\w.|-]*\}`)
+
+// secretWarning says why an inbox's current secret is probably not its provider's, or returns "".
+func secretWarning(in *inbox.Inbox) string {
+	if len(in.Secrets) == 0 {
+		return ""
+	}
+	return in.Row().SecretWarning(in.Secrets[0].Text)
+}
 
 func (h Handlers) show(c *rest.Call, app *fanout.App) (inboxJSON, error) {
 	in := app.Inbox(private.Key{})
@@ -74,6 +87,9 @@ func (h Handlers) show(c *rest.Call, app *fanout.App) (inboxJSON, error) {
 		}
 	}
 	warn(!v.Ready, "it refuses requests with 503 until you set its secret to the sender's %s", p.SecretName)
+	doubt := secretWarning(in)
+	warn(doubt != "", "%s", doubt)
+	warn(variable.MatchString(in.Rules.ResponseBody), "its responseBody is sent as it is, and no text in braces is replaced: a test of the URL that expects an echo will fail")
 	warn(p.NeedsVerifyToken && in.VerifyToken == "", "it refuses %s's handshake until you set its verify token", p.Title)
 	warn(p.MaxBodyBytes > h.MaxBytes, "%s sends bodies of up to %s, and the server refuses those above %s: raise its --max-inbox-bytes",
 		p.Title, phrase.Bytes(int64(p.MaxBodyBytes)), phrase.Bytes(int64(h.MaxBytes)))
@@ -179,7 +195,7 @@ func (h Handlers) patch(c *rest.Call) error {
 		fields.Patch(in, &app.UID, given.UID, "uid")
 		fields.Patch(in, &app.Metadata, given.Metadata, "metadata")
 		fields.Patch(in, &app.Rate, given.Rate, "throttleRate", "rateLimit")
-		return cmp.Or(c.KeepID(in, "app", fanout.AppPrefix, app.ID), ch.apply(app, c.Now))
+		return cmp.Or(c.KeepID(in, fanout.AppPrefix, app.ID, app.UID), ch.apply(app, c.Now))
 	})
 	if err != nil {
 		return err

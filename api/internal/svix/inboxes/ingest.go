@@ -194,6 +194,7 @@ func (h Handlers) putSource(c *rest.Call) (err error) {
 	if !isNew {
 		warnOfNewSecret(c, &given)
 	}
+	c.Warn(secretWarning(given.Inbox(private.Key{}))) // a source has no field for warnings
 	return h.respondSource(c, rest.CreatedOrOK(isNew), &given)
 }
 

@@ -118,7 +118,9 @@ func (ch *change) applySecret(in *inbox.Inbox, now time.Time) error {
 	}
 	secret, err := in.Row().ParseSecret(*ch.secret)
 	if err != nil {
-		return ch.invalid("secret", err.Error())
+		if secret = *ch.secret; len(in.Secrets) == 0 || in.Secrets[0].Text != secret { // an earlier release may have stored it
+			return ch.invalid("secret", err.Error())
+		}
 	}
 	if len(in.Secrets) > 0 && in.Secrets[0].Text == secret && ch.grace > 0 { // a repeated request is no rotation
 		return nil

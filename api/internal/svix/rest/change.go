@@ -18,11 +18,11 @@ func (c *Call) Warn(text string) {
 	c.HTTP.Response.Header.Set(header, text)
 }
 
-// KeepID refuses a body that gives another id to the object that the path's parameter names. id is zero
-// for a new object. A PUT under a uid may carry any id: it may have created the object from another server's.
-func (c *Call) KeepID(in *fields.Object, parameter string, p fanout.Prefix, id fanout.ID) error {
-	if !id.IsZero() && (c.HTTP.IsPatch() || c.PathValue(parameter) == p.Format(id)) {
-		in.Field("id").Fixed(p.Format(id))
+// KeepID ignores a body's id, with a warning, if it is neither the id nor the uid of the object that
+// the request changes. id is zero for a new object.
+func (c *Call) KeepID(in *fields.Object, p fanout.Prefix, id fanout.ID, uid string) error {
+	if !id.IsZero() {
+		c.Warn(in.Field("id").Fixed(p.Format(id), uid))
 	}
 	return c.Err()
 }

@@ -18,7 +18,8 @@ import (
 // maxRecoverRange has five spare minutes, so that a client can ask for exactly 14 days ago.
 const maxRecoverRange = 14*24*time.Hour + 5*time.Minute
 
-// The bounds on the event types of a bulk replay, which stay in memory with its job.
+// The bounds on the event types that a bulk replay names, which stay in memory with its job. At an inbox
+// they select more, which SelectedTypes bounds.
 const (
 	maxEventTypes     = 100
 	maxEventTypeBytes = 4096
@@ -42,10 +43,11 @@ func bulkReplay(c *rest.Call) error {
 	sel := readPeriod(in, fanout.Attempted)
 	sel.Channel = rest.ReadChannel(in.Field("channel"))
 	types := in.Field("eventTypes")
-	sel.EventTypes = c.SelectedTypes(c.ReadTypeNames(types, 0, maxEventTypes))
-	if len(strings.Join(sel.EventTypes, "")) > maxEventTypeBytes {
+	names := c.ReadTypeNames(types, 0, maxEventTypes)
+	if len(strings.Join(names, "")) > maxEventTypeBytes {
 		types.Fail(fmt.Sprintf("must have at most %d characters in all", maxEventTypeBytes))
 	}
+	sel.EventTypes = c.SelectedTypes(names)
 	if status := in.Field("status"); status.Given() {
 		sel.Status = new(fanout.Status(status.Int(int(fanout.Success), int(fanout.Canceled))))
 	}

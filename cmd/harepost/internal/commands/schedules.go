@@ -81,6 +81,14 @@ func (c cronArgs) jobTimeout(now time.Time) time.Duration {
 	return timeout
 }
 
+// hasOwnTimeout reports whether the account's default policy has another timeout than the server's. A
+// policy that only sets other fields has a copy of the server's timeout.
+func hasOwnTimeout(sh *terminal.Shell, api *remote.Session) bool {
+	const serverTimeoutMS = 10_000
+	policy, err := api.DefaultPolicy(sh.Ctx) // the command's own request meets the same error, and explains it
+	return err == nil && policy.TimeoutMS != serverTimeoutMS
+}
+
 // scheduleArg names a stored schedule.
 type scheduleArg struct {
 	remote.AccountFlags `embed:""`
@@ -105,7 +113,9 @@ func (c *schedulesCreateCmd) Validate() error { return c.sendFlags.check() }
 
 // Run stores the schedule.
 func (c *schedulesCreateCmd) Run(sh *terminal.Shell, api *remote.Session) error {
-	c.TryTimeout = cmp.Or(c.TryTimeout, c.jobTimeout(time.Now()))
+	if c.TryTimeout == 0 && !hasOwnTimeout(sh, api) {
+		c.TryTimeout = c.jobTimeout(time.Now())
+	}
 	send, err := c.build(sh, c.Target)
 	if sh.Ctx.Err() != nil {
 		return exit.ErrInterrupted

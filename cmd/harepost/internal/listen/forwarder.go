@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"crypto/tls"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -133,6 +134,9 @@ func (f *forwarder) exchange(ctx context.Context, r *Request) (httpResponse, err
 		if e, ok := errors.AsType[*url.Error](err); ok {
 			err = e.Err // omit the URL, which the user supplied
 		}
+		if f.to.Scheme == "http" && !isUnreached(err) && f.speaksTLS(ctx) {
+			err = errSpeaksTLS
+		}
 		return httpResponse{}, err
 	}
 	defer resp.Body.Close()
@@ -146,6 +150,19 @@ func (f *forwarder) exchange(ctx context.Context, r *Request) (httpResponse, err
 	header := endToEnd(resp.Header)
 	header.Set("Content-Length", strconv.Itoa(len(body)))
 	return httpResponse{Status: resp.StatusCode, Header: header, Body: body}, nil
+}
+
+// errSpeaksTLS replaces the bare EOF with which many HTTPS servers end a plain request.
+var errSpeaksTLS = errors.New("the server uses TLS: begin its URL with https://")
+
+// speaksTLS reports whether the application completes a TLS handshake.
+func (f *forwarder) speaksTLS(ctx context.Context) bool {
+	d := tls.Dialer{NetDialer: &net.Dialer{Timeout: 2 * time.Second}, Config: &tls.Config{InsecureSkipVerify: true}} // nothing is sent
+	conn, err := d.DialContext(ctx, "tcp", net.JoinHostPort(f.to.Hostname(), f.port()))
+	if err == nil {
+		conn.Close()
+	}
+	return err == nil
 }
 
 // target returns the URL to forward uri to. A path in --forward replaces the request's path. The

@@ -73,6 +73,9 @@ func (f *forwarder) checkTLS(err error) error {
 	if _, untrusted := errors.AsType[*tls.CertificateVerificationError](err); untrusted {
 		return exit.Usagef("%s is not trusted: %w (for a self-signed certificate, add --skip-verify)", f.to, err)
 	}
+	if errors.Is(err, errSpeaksTLS) {
+		return exit.Usagef("%s uses TLS: begin --forward-to with https://", f.to.Host)
+	}
 	if _, isPlain := errors.AsType[tls.RecordHeaderError](err); isPlain || errors.Is(err, http.ErrSchemeMismatch) {
 		return exit.Usagef("%s does not use TLS: begin --forward-to with http://", f.to.Host)
 	}

@@ -5,6 +5,7 @@ import (
 	"crypto/ed25519"
 	"crypto/hmac"
 	"crypto/sha256"
+	"crypto/tls"
 	"encoding/hex"
 	"encoding/json"
 	"errors"
@@ -494,6 +495,20 @@ func TestRelayRunsWithEachToken(t *testing.T) {
 	startRelay(t, "--token", auto, "--print-secret").exits(exit.NotAllowed, "its endpoint was deleted")
 }
 
+// startCurtTLS returns the address of a TLS server that, like Node's, only closes a plain connection.
+func startCurtTLS(t *testing.T, config *tls.Config) string {
+	ln, err := tls.Listen("tcp", "127.0.0.1:0", config)
+	must.NoError(t, err)
+	t.Cleanup(func() { ln.Close() })
+	go func() {
+		for conn, err := ln.Accept(); err == nil; conn, err = ln.Accept() {
+			_ = conn.(*tls.Conn).Handshake()
+			conn.Close()
+		}
+	}()
+	return ln.Addr().String()
+}
+
 func TestRelayEndsWithClearErrors(t *testing.T) {
 	s, local := serve(t), newLocal(t, nil)
 	s.listen("--app", "shop", "--print-secret", "--api-key", "hp_live_wrong").exits(exit.NotAllowed, "HAREPOST_API_KEY")
@@ -508,6 +523,7 @@ func TestRelayEndsWithClearErrors(t *testing.T) {
 	local.StartTLS()
 	s.listen("--app", "shop", "--forward-to", local.URL).exits(exit.Usage, "--skip-verify")
 	s.listen("--app", "shop", "--forward-to", "https://"+startLocal(t, nil).Listener.Addr().String()).exits(exit.Usage, "does not use TLS")
+	s.listen("--app", "shop", "--forward-to", startCurtTLS(t, local.TLS)).exits(exit.Usage, "begin --forward-to with https://")
 	r := s.listen("--app", "shop", "--forward-to", local.URL, "--skip-verify").prints(m.ID)
 	s.app.Delete("/endpoint/listen").Is(204)
 	s.stop() // ends the poll that waits

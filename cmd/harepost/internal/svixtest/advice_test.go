@@ -1,8 +1,10 @@
 package svixtest
 
 import (
+	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/harepost/harepost/test/must"
 	"github.com/harepost/harepost/test/svixuser"
@@ -61,7 +63,7 @@ func TestCustomersEndpointMayBeOnThisMachineInDevelopment(t *testing.T) {
 	customer.Post("/endpoint", `{"url":"http://127.0.0.1:25/"}`).Invalid("body", "url")
 }
 
-func TestOtherValueOfAFixedFieldIsRefused(t *testing.T) {
+func TestOtherValueOfAFixedFieldIsRefusedOnlyIfItComesAlone(t *testing.T) {
 	s, _ := serve(t)
 	org := s.newAccount()
 	org.NewEventTypes("paid")
@@ -77,7 +79,10 @@ func TestOtherValueOfAFixedFieldIsRefused(t *testing.T) {
 		{paid, "name", "paid", "settled"},
 	} {
 		c.object.Patch("", `{%q:%q}`, c.field, c.other).Invalid("body", c.field).Mentions("cannot be changed")
-		c.object.Patch("", `{%q:%q,"unknown":1}`, c.field, c.same).Is(200)
+		must.Equal(t, "the warning for the same "+c.field, warningOf(c.object.Patch("", `{%q:%q}`, c.field, c.same).Is(200)), "")
+		changed := c.object.Patch("", `{%q:%q,"metadata":{"a":"b"},"description":"new"}`, c.field, c.other).Is(200)
+		changed.Require(strings.Contains(changed.Body, `"a":"b"`) || changed.Object["description"] == "new", "the other fields are not applied")
+		wantHeaderWarning(changed, c.field+" is ignored")
 	}
 	secret := svixuser.NewSecret()
 	for _, status := range []int{201, 200} {
@@ -89,6 +94,99 @@ func TestOtherValueOfAFixedFieldIsRefused(t *testing.T) {
 	queues.Post("", `{"name":"mail"}`).Is(201)
 	queues.Patch("/mail", `{"name":"post"}`).Is(400).Mentions("cannot be changed")
 	queues.Patch("/mail", `{"name":"mail"}`).Is(200)
+	queues.Patch("/mail", `{"name":"post","parallelism":3}`).Is(200).Has(`{"name":"mail","parallelism":3}`).Mentions("name is ignored")
+
+	org.NewApp(`"uid":"a"`)
+	must.Equal(t, "the warning for a uid as the id", warningOf(org.Patch("/app/a", `{"id":"a","name":"n"}`).Is(200).Has(`{"name":"n"}`)), "")
+}
+
+func TestSecretThatCannotBeAppliedLeavesTheRestOfTheChange(t *testing.T) {
+	_, org := serve(t)
+	app, first := org.NewApp(), svixuser.NewSecret()
+	ep := app.NewEndpoint(svixuser.UnusedURL, svixuser.Member("secret", first))
+	ep.Post("/secret/rotate", "").Is(204)
+	current := ep.Secret()
+	const change = `{"url":"` + svixuser.UnusedURL + `/new","secret":%q}`
+	wantHeaderWarning(ep.Patch("", change, first).Is(200).Mentions("/new"), "/secret/rotate")
+	wantHeaderWarning(ep.Put("", change, "placeholder").Is(200), "secret is ignored")
+	wantHeaderWarning(app.Put("/endpoint/new", change, "placeholder").Is(201), "a random secret")
+
+	reader := ep.As(app.CustomerToken(`"capabilities":["ViewBase","ManageEndpoint","ViewEndpointSecret"]`))
+	must.Equal(t, "the warning for the unchanged secret", warningOf(reader.Put("", change, current).Is(200)), "")
+	guesser := ep.As(app.CustomerToken(`"capabilities":["ViewBase","ManageEndpoint"]`))
+	must.Equal(t, "the warning for a right guess", warningOf(guesser.Put("", change, current).Is(200)), warningOf(guesser.Put("", change, first).Is(200)))
+	must.Equal(t, "the secret", ep.Secret(), current)
+}
+
+func TestRotationReturnsTheKeyOnlyToLibrariesThatExpectIt(t *testing.T) {
+	_, org := serve(t)
+	app := org.NewApp()
+	ep := app.NewEndpoint(svixuser.UnusedURL)
+	rotate := func(as svixuser.Resource, agent string) svixuser.Response {
+		return as.Do("POST", "/secret/rotate", `{"gracePeriodSeconds":0}`, "User-Agent", agent)
+	}
+	for _, agent := range []string{"svix-libs/2.8.0/javascript node/v22.1.0", "svix-libs/2.10.1/go", "svix-libs/3.0.0/python"} {
+		must.Equal(t, "the key for "+agent, rotate(ep, agent).Is(200).Text("key"), ep.Secret())
+	}
+	for _, agent := range []string{"svix-libs/2.5.0/javascript", "svix-libs/1.99.1/go", "curl/8.5.0"} {
+		rotate(ep, agent).Is(204)
+	}
+	rotate(ep.As(app.CustomerToken(`"capabilities":["ViewBase","ManageEndpointSecret"]`)), "svix-libs/2.8.0/javascript").Is(204)
+	rotate(org.Create("/operational-webhook/endpoint", 201, svixuser.Member("url", svixuser.UnusedURL)), "svix-libs/2.8.0/javascript").Is(204)
+}
+
+func TestEmptyArrayIsReadAsEmptyMap(t *testing.T) {
+	s, _ := serve(t)
+	org := s.newAccount()
+	app := org.NewApp(`"metadata":{"a":"b"}`)
+	app.Put("", `{"name":"Shop","metadata":[]}`).Is(200).Has(`{"metadata":{}}`)
+	app.Put("", `{"name":"Shop","metadata":["a"]}`).Invalid("body", "metadata")
+	app.Patch("", `[]`).Is(200)
+	app.Post("/msg", `{"eventType":"a","payload":[],"transformationsParams":[]}`).Is(202).Mentions(`"payload":{}`)
+	ep := app.NewEndpoint(svixuser.UnusedURL, `"headers":{"X-A":"b"}`)
+	ep.Put("/headers", `{"headers":[]}`).Is(204)
+	ep.Read("/headers").Mentions(`"headers":{}`)
+	org.Post("/event-type", `{"name":"a","description":"","schemas":[]}`).Is(201)
+
+	org.Root().Post("/v1/send", `{"target":%q,"headers":[],"metadata":[],"delivery":[]}`, svixuser.NewReceiver(t, 200).URL).Is(202)
+	org.Root().Post("/v1/deliveries/cancel", `{"filter":[]}`).Is(400).Mentions("{} matches everything")
+}
+
+func TestStripeInboxVerifiesWithAPlaceholderAndWarns(t *testing.T) {
+	s, _ := serve(t)
+	org := s.newAccount()
+	in := org.NewInbox("stripe", `"secret":"placeholder"`)
+	in.Settings.Read("").Mentions("lacks the prefix whsec_")
+	const body = `{"id":"evt_1","type":"invoice.paid"}`
+	now := strconv.FormatInt(s.now().Unix(), 10)
+	in.Message(in.Public.Do("POST", "", body, "Stripe-Signature", "t="+now+",v1="+svixuser.HexMAC("placeholder", now+"."+body)))
+	fixed := in.Settings.Patch("", `{"secret":"whsec_real"}`).Is(200)
+	fixed.Require(!strings.Contains(fixed.Body, "lacks the prefix"), "the warning has stayed")
+
+	source := org.Root().Child("", "ingest/api/v1/source").Post("", `{"name":"Pay","type":"stripe","config":{"secret":"later"}}`).Is(201)
+	wantHeaderWarning(source, "lacks the prefix whsec_")
+}
+
+func TestInboxWarnsThatItsResponseIsNoTemplate(t *testing.T) {
+	s, _ := serve(t)
+	org := s.newAccount()
+	for text, warns := range map[string]bool{"{query.validationToken}": true, `{"challenge":"{body.challenge}"}`: true, `{"body":"ok"}`: false} {
+		created := org.Post("/inbox", `{"name":"Graph","rules":{"check":"none","responseBody":%q}}`, text).Is(201)
+		must.Equal(t, "the warning for "+text, strings.Contains(created.Body, "sent as it is"), warns)
+	}
+}
+
+func TestBulkReplayAtAnInboxAcceptsATypeThatSelectsMany(t *testing.T) {
+	s, _ := serve(t)
+	in, r := s.newAccount().NewInbox("none"), svixuser.NewReceiver(t, 200)
+	ep := in.NewEndpoint(r.URL)
+	const types = 110
+	for i := range types {
+		in.Message(in.Public.Post("", `{"type":"customer.subscription.pending_update_%d"}`, 1000+i))
+	}
+	in.Settle()
+	ep.Post("/bulk-replay", `{"since":%q,"eventTypes":["customer"]}`, s.timeIn(-time.Hour)).Is(202)
+	ep.AwaitAttempts(2 * types)
 }
 
 func TestDeletingAnEventTypeMentionsItsSubscribers(t *testing.T) {

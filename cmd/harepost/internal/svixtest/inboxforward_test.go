@@ -58,7 +58,7 @@ func TestDuplicateWithAnotherQueryIsAWarning(t *testing.T) {
 
 func TestNewSecretOfAnInboxIsCheckedAndAnnounced(t *testing.T) {
 	_, in := serveInbox(t, "stripe")
-	for _, wrong := range []string{"no-prefix", "whsec_********", "${STRIPE_SECRET}", "undefined"} {
+	for _, wrong := range []string{"whsec_********", "${STRIPE_SECRET}", "undefined"} {
 		in.Settings.Patch("", `{"secret":%q}`, wrong).Invalid("body", "secret")
 	}
 	wantHeaderWarning(in.Settings.Patch("", `{"secret":"whsec_new"}`).Is(200), "give your handler the new secret now")

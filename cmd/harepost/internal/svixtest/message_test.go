@@ -19,7 +19,7 @@ func TestCase61MessagesAreCreatedReadAndListed(t *testing.T) {
 	app.Read("/msg/evt-1").Has(`{"id":%q,"eventId":"evt-1","channels":["eu","us"]}`, b.ID)
 	org.NewApp().Get("/msg/" + a.ID).NotFound()
 	for _, members := range []string{
-		`"other":1`, `"payload":[]`, `"payload":"text"`, `"payload":null`, `"payload":{},"channels":[]`,
+		`"other":1`, `"payload":[1]`, `"payload":"text"`, `"payload":null`, `"payload":{},"channels":[]`,
 		`"payload":{},"channels":["a","b","c","d","e","f","g","h","i","j","k"]`, `"payload":{},"eventId":"msg_1"`,
 	} {
 		app.Post("/msg", `{"eventType":"a",%s}`, members).Invalid("body")

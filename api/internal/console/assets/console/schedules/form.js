@@ -39,7 +39,7 @@ function sendFields(send) {
     input("Target URL", { name: "target", value: send.target, required: true, inputmode: "url", autocapitalize: "off" }),
     input("Timeout (s)", {
       name: "timeout", type: "number", min: 1, step: "any", value: timeoutMs && timeoutMs / 1000, required: Boolean(timeoutMs),
-      hint: ["A longer attempt fails, even if the job finishes.", !timeoutMs && " Empty means 15 minutes, or the schedule's interval if that is shorter."],
+      hint: ["A longer attempt fails, even if the job finishes.", !timeoutMs && " Empty means the account's own, or else 15 minutes or the schedule's shorter interval."],
     }),
     h("div", { class: "fields-row" },
       select("Method", { name: "method", value: send.method, options: methods.map((method) => [method, method]) }),
@@ -96,11 +96,14 @@ function readSettings(values) {
 }
 
 /**
- * Returns the timeout of a new schedule: 15 minutes, or less if that would let runs overlap.
+ * Returns the timeout of a new schedule: the account's own, or else 15 minutes, or less if that would let runs overlap.
  * The API's default of 10 s would start a longer job again while it is still running.
  * @param {{cron: string, timezone: string}} times
  */
 async function jobTimeoutMs({ cron, timezone }) {
+  /** @type {{timeout_ms: number}} */
+  const policy = await api.get("/default-policy");
+  if (policy.timeout_ms !== 10_000) return policy.timeout_ms;
   /** @type {{next_runs: {at: string}[]}} */
   const preview = await api.get("/schedule-preview", { cron, timezone, count: 100 });
   const runs = preview.next_runs.map(({ at }) => Date.parse(at));
