@@ -117,6 +117,7 @@ func (e *Engine) connectObjects(o *Options) {
 		Covers:          e.covers,
 		Budgets:         e.budgets,
 		AppDeleted:      func(a AccountID) { e.jobs.AppDeleted(a) },
+		EndpointMoved:   func(a AccountID, id fanout.ID) { e.dispatcher().Moved(laneOfEndpoint(a, id)) },
 		CreateAccount:   e.accounts.CreateOrgAccount,
 	})
 	e.destinations = destinations.New(e.core, e.inspector, o.SettingsPerAccount)

@@ -131,7 +131,18 @@ func (b *breaker) wait(now Time) Time {
 
 // Probe ends the waits of a lane's URLs for their next probe and for a Retry-After. Open breakers
 // stay open until an attempt succeeds. Paces and configured limits still apply.
-func (s *Scheduler) Probe(k LaneKey, now Time) {
+func (s *Scheduler) Probe(k LaneKey, now Time) { s.endWaits(k, now, func(*control) {}) }
+
+// Moved is Probe for a lane whose deliveries go to another receiver from now on. It also forgets the
+// former receiver's pace and latency.
+func (s *Scheduler) Moved(k LaneKey, now Time) {
+	s.endWaits(k, now, func(c *control) {
+		c.pacer, c.latency = newPacer(s.opts.InitialConcurrency, now), 0
+	})
+}
+
+// endWaits ends the waits of a lane and of its URLs, and calls also for each of their controls.
+func (s *Scheduler) endWaits(k LaneKey, now Time, also func(*control)) {
 	s.now = now
 	r, ok := s.byKey[laneID{k, false}]
 	if !ok {
@@ -139,9 +150,12 @@ func (s *Scheduler) Probe(k LaneKey, now Time) {
 	}
 	l := s.lanes.at(r)
 	l.control.endWait(now)
-	for u := l.firstURL; u != 0; u = s.urls.at(u).next {
-		s.urls.at(u).control.endWait(now)
-		s.urls.at(u).retryHold.until = 0
+	also(&l.control)
+	for next := l.firstURL; next != 0; next = s.urls.at(next).next {
+		u := s.urls.at(next)
+		u.control.endWait(now)
+		u.retryHold.until = 0
+		also(&u.control)
 	}
 	s.refreshURLs(r, l)
 	if l.account != 0 {

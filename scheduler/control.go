@@ -73,7 +73,7 @@ func newControl(o *Options, unpaced bool) control {
 	if unpaced {
 		return control{pacer: pacer{level: level{window: 1 << 30}, off: true}}
 	}
-	return control{pacer: newPacer(o.InitialConcurrency)}
+	return control{pacer: newPacer(o.InitialConcurrency, 0)}
 }
 
 // isUnpaced reports whether the control only counts results. It then delays nothing.

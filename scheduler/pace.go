@@ -147,9 +147,10 @@ type result struct {
 	maxInFlight         float32
 }
 
-func newPacer(concurrency int) pacer {
+// newPacer returns a pacer that learns from the attempts that begin at or after since.
+func newPacer(concurrency int, since Time) pacer {
 	p := pacer{level: level{window: float32(concurrency)}}
-	p.begin(climbing, 0)
+	p.begin(climbing, since)
 	return p
 }
 
@@ -343,7 +344,7 @@ func (p *pacer) leavesToRetries(r *result) bool {
 
 // acceptedRate returns successes per second, counting the coming Retry-After pause.
 func (p *pacer) acceptedRate(now Time, r *result) float32 {
-	return float32(p.total-1) / (p.lasted(now) + r.retryAfter)
+	return float32(p.total-p.failed) / max(p.lasted(now)+r.retryAfter, 0.001)
 }
 
 // holdAttempts returns how many attempts to make at a level before raising it again.
@@ -378,6 +379,8 @@ func (p *pacer) cut(now Time, r *result) {
 	factor := cutTo * (1 - share) / (1 - p.chance)
 	if r.retryAfter > 4*p.lasted(now) { // such as at the end of a fixed window
 		factor = min(factor, p.acceptedRate(now, r)/p.pace)
+	} else if p.phase == climbing { // quick refusals outnumber slow successes, so the share is too high
+		factor = max(factor, cutTo*min(p.acceptedRate(now, r)/p.pace, 1))
 	}
 	if r.retryAfter == 0 && p.test.attempts < sample {
 		// The share is not well known, and a pace just above a strict limit has every other attempt refused.
@@ -391,7 +394,8 @@ func (p *pacer) cut(now Time, r *result) {
 	if p.erred {
 		p.pace = max(p.pace, minErredPace)
 	}
-	p.window = max(p.window*factor, 1)
+	needed := 2 * p.pace * p.minLatency // a narrower window would need raises of its own
+	p.window = max(p.window*factor, min(p.window, needed), 1)
 	p.throttled = p.throttled || r.throttled
 	p.begin(checking, now+milliseconds(r.retryAfter))
 	p.learnedAt, p.failsAnyway = p.since, false
@@ -413,8 +417,9 @@ func (p *pacer) check(now Time, r *result) {
 	same := share >= 0.6*p.test.high && share <= maxChance+0.15 && (!p.assumeLimit || p.pace == minPace)
 	more := p.test.evidence(r) >= decision
 	isLate := now-p.since >= maxTrial
-	isOver := isLate && p.pace > minPace // minPace may have been no cut
-	fewer := p.test.score <= -decision || isLate && p.test.score < 0
+	isOver := isLate && p.pace > minPace                    // minPace may have been no cut
+	isRefilled := p.afterPause && now-p.since < 2*burstTime // a full bucket takes any pace for a while
+	fewer := p.test.score <= -decision && !isRefilled || isLate && p.test.score < 0
 	looksRandom := p.maybeRandom && r.retryAfter == 0 && same
 	switch {
 	case (more || isOver) && looksRandom:
@@ -497,18 +502,12 @@ func (p *pacer) judgeRaise(now Time, r *result) {
 	}
 }
 
-// refusedAtPeak reports whether an attempt was refused when unusually many were in flight. The
-// limit is then on concurrency, and a window above it makes every raise of the pace fail. Without
-// this, 8 workers with varied times miss a bound in 4.5 % of the runs, often at 58 % of capacity.
-func (p *pacer) refusedAtPeak(r *result) bool {
-	nearPeak := p.peak - p.peak/8 // the peak includes attempts that were about to be refused
-	return !r.ok && r.inFlight+1 >= nearPeak && float32(r.inFlight) >= p.pace*p.latency+1
-}
-
 // refuseRaise holds the present level, for longer with each refused raise.
 func (p *pacer) refuseRaise(now Time, r *result) {
-	if p.refusedAtPeak(r) {
-		p.window = min(p.window, float32(r.inFlight))
+	// If more were in flight than the pace needs, the limit may be on concurrency. A window above it
+	// would make every raise of the pace fail.
+	if below := float32(p.peak - 1); p.failed > 0 && below >= p.pace*p.latency {
+		p.window = min(p.window, below)
 		p.proven.window = min(p.proven.window, p.window)
 		p.raisedWindow = true // the next raise is the pace's
 	}

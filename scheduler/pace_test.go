@@ -351,3 +351,29 @@ func slowing(base time.Duration, best float64) receiver {
 		return Healthy, time.Duration(float64(base) * (1 + load*load)), 0
 	}
 }
+
+// A burst gets most of a limit from its start, although the times vary as on a real network.
+func TestBurstGetsTheCapacityOfALimitedReceiver(t *testing.T) {
+	varying := func(r receiver, work time.Duration) receiver {
+		return func(w *sim, l *simLane) (Verdict, time.Duration, time.Duration) {
+			verdict, took, retryAfter := r(w, l)
+			return verdict, min(took, work) + time.Duration(w.rnd.ExpFloat64()*float64(2*time.Millisecond)), retryAfter
+		}
+	}
+	for name, newReceiver := range map[string]func() receiver{
+		"ten workers": func() receiver { return varying(workers(10, steady(100*time.Millisecond)), time.Second) },
+		"a bucket":    func() receiver { return varying(tokenBucket(100, 20, time.Second), 0) },
+	} {
+		for seed := range uint64(8) {
+			w := newSim(t, seed, Options{LaneConcurrency: 160})
+			l := w.lane(home, newReceiver())
+			for range 5000 {
+				w.send(l, Fresh, 0)
+			}
+			w.run(35)
+			if share, refused := float64(l.healthy)/3500, float64(l.refused+l.failed)/float64(l.starts); share < minShareLimited || refused > 0.15 {
+				t.Errorf("%s, seed %d: %.2f of the capacity, and %.2f refused", name, seed, share, refused)
+			}
+		}
+	}
+}

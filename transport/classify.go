@@ -49,7 +49,26 @@ func classify(head *responseHead, req *Request, res *Result, now time.Time) *fau
 	res.Code, res.Detail, res.InvalidToken = CodeHTTPStatus, statusDetails[status], head.invalidToken
 	res.Headers = append(res.Headers, head.headers...)
 	req.profile().obey(head, res, now)
+	if status == fasthttp.StatusTooManyRequests {
+		shortenWait(res, now)
+	}
 	return nil
+}
+
+// resetAfter has Discord's wait in seconds. At the URLs that Discord hands out, its Retry-After is in
+// milliseconds (discord/discord-api-docs#2360).
+const resetAfter = "X-RateLimit-Reset-After"
+
+// shortenWait takes the wait from the header resetAfter, if that is shorter than Retry-After.
+func shortenWait(res *Result, now time.Time) {
+	value := string(headerValue(res.Headers, resetAfter))
+	wait, ok := retryAfter(value, now)
+	if value != "" && strings.Trim(value, "0.") == "" { // a wait that was rounded down
+		wait, ok = time.Second, true
+	}
+	if ok && (!res.HasRetryAfter || wait < res.RetryAfter) {
+		res.RetryAfter, res.HasRetryAfter = wait, true
+	}
 }
 
 // obeyEndpoint applies the header Webhook-Delivery to the result of a message, and notes that in it.

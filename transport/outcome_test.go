@@ -140,6 +140,37 @@ func TestRetryAfterIsReadOnRetriedStatuses(t *testing.T) {
 	}
 }
 
+func TestShorterOfDiscordsTwoWaitsCounts(t *testing.T) {
+	tr := open(t)
+	var response shared[string]
+	addr := receiver(t, responding(func(*http.Request, string) string { return response.get() }))
+	for _, tc := range []struct {
+		status                 int
+		retryAfter, resetAfter string
+		want                   time.Duration
+	}{
+		{429, "1800", "2", 2 * time.Second},
+		{429, "300", "0.3", time.Second},
+		{429, "40", "0.000", time.Second},
+		{429, "3", "60", 3 * time.Second},
+		{429, "3", "soon", 3 * time.Second},
+		{503, "1800", "2", 30 * time.Minute},
+	} {
+		response.set(reply(tc.status, "", "Retry-After: "+tc.retryAfter, "x-ratelimit-reset-after: "+tc.resetAfter))
+		if res := do(tr, to(addr, "POST", "/", "{}")); res.RetryAfter != tc.want {
+			t.Errorf("%+v: waits %v", tc, res.RetryAfter)
+		}
+	}
+}
+
+func TestReasonInAHeaderIsKept(t *testing.T) {
+	reasons := []string{`WWW-Authenticate: Bearer error_description="wrong audience"`, "Cf-Mitigated: challenge", "Ngrok-Error-Code: ERR_NGROK_3200"}
+	addr := receiver(t, responding(func(*http.Request, string) string { return reply(403, "", reasons...) }))
+	if res := do(open(t), to(addr, "POST", "/", "{}")); string(res.Headers) != strings.Join(reasons, "\n")+"\n" {
+		t.Errorf("kept %q", res.Headers)
+	}
+}
+
 // The start of a failure's body is kept verbatim.
 func TestFailureBodies(t *testing.T) {
 	tr := open(t)

@@ -65,10 +65,11 @@ const (
 )
 
 // diagnosticHeaders are kept from failed responses. They explain the failure or identify the
-// request in the target's logs. None carries credentials.
+// request in the target's logs. None sets credentials.
 var diagnosticHeaders = []string{
 	"Content-Type", "Content-Encoding", "Retry-After", "Location", "Allow", "Server", deliveryControl, nonRetryable,
-	"X-RateLimit-Reset", "X-RateLimit-Reset-Requests", "X-RateLimit-Reset-Tokens",
+	"X-RateLimit-Reset", "X-RateLimit-Reset-Requests", "X-RateLimit-Reset-Tokens", resetAfter,
+	"WWW-Authenticate", "Cf-Mitigated", "Ngrok-Error-Code",
 	"X-Request-Id", "Request-Id", "X-Correlation-Id", "X-Trace-Id", "CF-Ray",
 	"X-Amzn-RequestId", "X-Amzn-ErrorType", "X-Amz-Request-Id", "X-Amz-Cf-Id", "X-Ms-Request-Id", "X-GitHub-Request-Id", "X-Vercel-Id",
 }

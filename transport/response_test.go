@@ -122,7 +122,7 @@ func TestResultKeepsHeadersThatExplainFailure(t *testing.T) {
 	addr := receiver(t, responding(func(*http.Request, string) string { return reply(status.get(), "why", headers...) }))
 	status.set(307)
 	res := do(tr, to(addr, "POST", "/", "{}"))
-	want := "Content-Type: text/html; charset=utf-8\nRetry-After: 30\nX-Request-Id: 7f6f [31m3b1c\nCF-Ray: 8a1\nLocation: /new?\u043f?\n"
+	want := "Content-Type: text/html; charset=utf-8\nRetry-After: 30\nWWW-Authenticate: Basic realm=x\nX-Request-Id: 7f6f [31m3b1c\nCF-Ray: 8a1\nLocation: /new?\u043f?\n"
 	if string(res.Headers) != want {
 		t.Errorf("kept\n%s\nwant\n%s", res.Headers, want)
 	}
@@ -138,7 +138,7 @@ func TestResultNotesAChallengeThatBlamesTheToken(t *testing.T) {
 		return reply(403, "", "WWW-Authenticate: Basic realm=x", `www-authenticate: Bearer error="`+body+`"`)
 	}))
 	for _, code := range []string{"invalid_token", "insufficient_scope", "expired_token"} {
-		if res := do(tr, to(addr, "POST", "/", code)); res.InvalidToken != (code != "insufficient_scope") || len(res.Headers) > 0 {
+		if res := do(tr, to(addr, "POST", "/", code)); res.InvalidToken != (code != "insufficient_scope") {
 			t.Errorf("%s: %+v", code, res)
 		}
 	}

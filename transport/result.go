@@ -98,7 +98,7 @@ type Result struct {
 	BodyTruncated bool // the response had, or announced, more than Body
 
 	// Headers are the response headers that explain a failure, at most 4 KiB: lines
-	// of "Name: value" with a line feed, each name once. They hold no credentials.
+	// of "Name: value" with a line feed, each name once. Like Body, they may repeat the request's token.
 	Headers []byte
 
 	// Response is the whole response, if Request.Capture has asked for it.
@@ -112,7 +112,6 @@ type Result struct {
 	Disable bool
 
 	// InvalidToken is true if WWW-Authenticate calls the request's token invalid or expired (RFC 6750).
-	// Headers lacks that header, which may repeat the token.
 	InvalidToken bool
 }
 

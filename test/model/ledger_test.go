@@ -1,6 +1,7 @@
 package model
 
 import (
+	"net/http"
 	"slices"
 	"time"
 )
@@ -88,6 +89,7 @@ type entry struct {
 	planned  bool   // a first attempt or a retry is planned
 	failures int    // of planned attempts, since it was accepted or replayed
 	budget   int    // of failures
+	pauses   int    // short ones that its receiver has asked for since then; they are no failures
 	resends  int    // manual attempts that have not ended
 	requeued bool   // it was replayed or resent
 	arrived  bool   // it is a message, and an attempt has succeeded
@@ -167,6 +169,11 @@ func (d *entry) isLastChance() bool {
 	return d.message != nil && d.resends == 0 && !d.arrived && d.failures+1 >= d.budget
 }
 
+// isShortPause reports whether a message is retried beside its schedule. Every 429 asks for three seconds.
+func (d *entry) isShortPause(a attempt) bool {
+	return d.message != nil && !a.manual && a.status == http.StatusTooManyRequests && d.pauses < 5
+}
+
 // record adds an attempt that has ended.
 func (d *entry) record(a attempt) {
 	d.attempts = append(d.attempts, a)
@@ -178,6 +185,9 @@ func (d *entry) record(a attempt) {
 	defer d.expectCallbacks()
 	if a.manual {
 		d.resends = max(d.resends-1, 0)
+	} else if d.isShortPause(a) {
+		d.pauses++
+		d.due = a.movedTo
 	} else {
 		d.failures++
 		d.planned, d.due = d.planned && (a.outdated || a.final == "" && d.failures < d.budget), a.movedTo
@@ -209,7 +219,7 @@ func (d *entry) cancel() {
 
 // replay starts a new plan.
 func (d *entry) replay() {
-	d.final, d.planned, d.failures, d.requeued = "", true, 0, true
+	d.final, d.planned, d.failures, d.pauses, d.requeued = "", true, 0, 0, true
 	d.unblock()
 	if d.turn != nil {
 		d.turn.started = false

@@ -241,7 +241,7 @@ func (w *world) respond(by time.Time) {
 		}
 		d := r.entry
 		w.noteHealth(r)
-		if r.lastChance && !r.result.succeeded() {
+		if r.lastChance && !r.result.succeeded() && !d.isShortPause(r.result) {
 			d.exhausted++
 		}
 		d.inFlight = nil

@@ -73,9 +73,9 @@ type Attempt struct {
 	Encoding string `json:"response_body_encoding,omitzero" schema:"const: base64"`
 	// Whether the response was longer than response_body.
 	Truncated *bool `json:"response_body_truncated,omitzero"`
-	// Response headers that help explain a failed attempt, such as Content-Type, Retry-After, Location and request ids. Absent
-	// if there are none.
-	Headers jsonenc.Pairs `json:"response_headers,omitzero" schema:"type: object, additionalProperties: {type: string, maxLength: 2048}, maxProperties: 18"`
+	// Response headers that help explain a failed attempt, such as Content-Type, Retry-After, WWW-Authenticate, Location and
+	// request ids. Absent if there are none.
+	Headers jsonenc.Pairs `json:"response_headers,omitzero" schema:"type: object, additionalProperties: {type: string, maxLength: 2048}, maxProperties: 32"`
 	// The URL of a redirect. Redirects are not followed, so if this URL is correct, send to it directly.
 	Location string `json:"location,omitzero" schema:"maxLength: 8192"`
 }

@@ -45,6 +45,9 @@ type attempter struct {
 	result  transport.Result
 	ended   scheduler.Ended // feedback for the scheduler
 
+	shortPauses int  // of a message's earlier attempts; see takesShortPause
+	isPaused    bool // this attempt has ended in another
+
 	received []byte           // the request that an inbox has made the message of, or nil
 	original provider.Request // its decoded form
 
@@ -62,7 +65,7 @@ type attempter struct {
 
 	extended bool // the claim has the response too; guarded by Dispatcher.mu during the request
 
-	interrupt transport.Interrupt // see allowLong
+	interrupt transport.Interrupt // see endEvicted and Abandon
 
 	undecided bool // see errUndecided
 	deferred  bool // see errDeferred
@@ -191,6 +194,7 @@ func (w *attempter) forget() {
 	rec, req := &w.record, &w.request
 	w.found, w.route, w.formula, w.result = state.Stored{}, route{}, "", transport.Result{}
 	w.refusal, w.script, w.token, w.warnings, w.span = nil, transformed{}, nil, nil, nil
+	w.shortPauses, w.isPaused = 0, false
 	w.received, w.original = nil, provider.Request{Headers: emptied(w.original.Headers)}
 	*rec = delivery.Record{
 		Headers: emptied(rec.Headers), Labels: emptied(rec.Labels),
@@ -306,7 +310,11 @@ const maxKeptAttemptBytes = 2 << 10
 // so it is copied if that has a large payload or many responses.
 func (w *attempter) decodeRecord() error {
 	row := &w.found.Row
-	if err := row.DecodeRecord(&w.record); err != nil || !w.isLarge() && len(row.Attempts) <= maxKeptAttemptBytes {
+	err := row.DecodeRecord(&w.record)
+	if err == nil && w.record.OfMessage() {
+		w.shortPauses, err = countShortPauses(row)
+	}
+	if err != nil || !w.isLarge() && len(row.Attempts) <= maxKeptAttemptBytes {
 		return err
 	}
 	if w.isLarge() {
@@ -339,6 +347,7 @@ func (w *attempter) reportUnreadable(err error) {
 
 // send makes the request.
 func (w *attempter) send() {
+	w.request.Interrupt = &w.interrupt
 	if w.request.Timeout > scheduler.LongAfter {
 		w.allowLong()
 	}
@@ -357,7 +366,13 @@ func (w *attempter) plan(made *delivery.Attempt) delivery.Status {
 	if made.Outcome == delivery.OutcomeRejected {
 		return delivery.Rejected
 	}
-	manual, failures := row.Resends.Waiting > 0, made.Number-row.Base-row.Resends.Made
+	w.dropFormerPause()
+	if w.isPaused = w.takesShortPause(); w.isPaused {
+		w.warnings = append(w.warnings, shortPauseWarning)
+		made.NextAttemptAt = made.CreatedAt.Add(w.result.RetryAfter)
+		return delivery.Retrying
+	}
+	manual, failures := row.Resends.Waiting > 0, made.Number-row.Base-row.Resends.Made-w.shortPauses
 	if manual {
 		failures = 1
 	}

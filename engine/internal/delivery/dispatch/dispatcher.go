@@ -237,13 +237,18 @@ func (d *Dispatcher) SyncLimits(l state.Lane) {
 }
 
 // Probe makes a failing lane's next attempt due.
-func (d *Dispatcher) Probe(l state.Lane) {
+func (d *Dispatcher) Probe(l state.Lane) { d.wakeLane(l, (*scheduler.Scheduler).Probe) }
+
+// Moved lets a lane start afresh, because its deliveries go to another receiver from now on.
+func (d *Dispatcher) Moved(l state.Lane) { d.wakeLane(l, (*scheduler.Scheduler).Moved) }
+
+func (d *Dispatcher) wakeLane(l state.Lane, wake func(*scheduler.Scheduler, scheduler.LaneKey, scheduler.Time)) {
 	if d.term == 0 {
 		return
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.sched.Probe(schedbridge.LaneKey(l), d.now())
+	wake(d.sched, schedbridge.LaneKey(l), d.now())
 	d.kick(1)
 }
 

@@ -88,8 +88,13 @@ func (s Schedule) delay(failures int, res *transport.Result, random float64) (ti
 	if res.Code == transport.CodeTimeout {
 		delay = max(delay, minAfterTimeout)
 	}
-	if res.HasRetryAfter {
-		delay = min(max(res.RetryAfter, delay), 2*delay)
+	factor := 1 + jitter*(2*random-1)
+	switch {
+	case !res.HasRetryAfter:
+	case res.RetryAfter > 2*delay:
+		delay *= 2
+	default: // a strict receiver would refuse an earlier retry
+		return max(time.Duration(float64(max(res.RetryAfter, delay))*factor), res.RetryAfter), true
 	}
-	return time.Duration(float64(delay) * (1 + jitter*(2*random-1))), true
+	return time.Duration(float64(delay) * factor), true
 }

@@ -60,6 +60,9 @@ func TestScheduleDelay(t *testing.T) {
 		"timeout before a long delay": {2, timeout, 0.5, time.Hour},
 		"short Retry-After":           {1, after(time.Second), 0.5, 10 * time.Second},
 		"fitting Retry-After":         {1, after(15 * time.Second), 0.5, 15 * time.Second},
+		"jitter before Retry-After":   {1, after(15 * time.Second), 0, 15 * time.Second},
+		"jitter before a short one":   {1, after(9 * time.Second), 0, 9 * time.Second},
+		"jitter after Retry-After":    {1, after(15 * time.Second), 0.999999, 18 * time.Second},
 		"long Retry-After":            {1, after(time.Hour), 0, 16 * time.Second},
 	} {
 		if got, ok := s.delay(c.failures, &c.result, c.random); got.Round(time.Millisecond) != c.want || ok != (c.want != 0) {

@@ -75,6 +75,7 @@ func (w *attempter) encode(lane scheduler.LaneKey, made *delivery.Attempt, statu
 		done.webhooks = w.opts.Monitor.AttemptEnded(&messages.Attempt{
 			App: w.route.app, Endpoint: w.route.endpoint, Row: &w.found.Row, Record: rec, Made: made, Status: status,
 			Sent: w.route.ending == nil, Paid: done.paid, Disable: w.result.Disable,
+			ShortPauses: w.shortPauses, IsPaused: w.isPaused,
 		})
 	}
 	if rec.Sealed {

@@ -89,6 +89,10 @@ type Attempt struct {
 	Sent     bool            // a request was made
 	Paid     bool            // the customer has paid for it
 	Disable  bool            // the receiver has asked to disable the endpoint
+
+	// An attempt that ends in a short pause, which its receiver has asked for, is not counted as a failure.
+	ShortPauses int  // of the earlier attempts
+	IsPaused    bool // this attempt has ended in one
 }
 
 func (at *Attempt) account() account.ID { return account.ID(at.Record.Account) }
@@ -110,7 +114,7 @@ func (m *Monitor) AttemptEnded(at *Attempt) [][]byte {
 	if at.Paid && m.isOwed(at) {
 		m.service.opts.Budgets.RefundAttempt(budget.Payer{Account: at.account(), App: at.Endpoint.App}, at.Record.Message.Tags)
 	}
-	failures := at.Made.Number - 1 - at.Row.Resends.Made
+	failures := at.Made.Number - 1 - at.Row.Resends.Made - at.ShortPauses
 	var reported bool // with the endpoint's health
 	if at.Status == delivery.Delivered {
 		reported = m.noteSuccess(at)
@@ -128,7 +132,7 @@ func (m *Monitor) AttemptEnded(at *Attempt) [][]byte {
 		return m.encode(fanout.AttemptExhausted, at)
 	case at.Status == delivery.Delivered && failures >= failingAttempts && !at.Row.Arrived:
 		return m.encode(fanout.AttemptRecovered, at)
-	case at.Status == delivery.Retrying && failures+1 == failingAttempts && !at.Made.Manual:
+	case at.Status == delivery.Retrying && failures+1 == failingAttempts && !at.Made.Manual && !at.IsPaused:
 		return m.encode(fanout.AttemptFailing, at)
 	}
 	return nil

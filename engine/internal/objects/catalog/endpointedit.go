@@ -12,6 +12,7 @@ import (
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/stored/record"
+	"github.com/harepost/harepost/internal/dryrun"
 	"github.com/harepost/harepost/internal/locator"
 	"github.com/harepost/harepost/internal/polling"
 	"github.com/harepost/harepost/internal/private"
@@ -70,6 +71,10 @@ func (s *endpoints) edit(ctx context.Context, a account.ID, app fanout.ID, e end
 	})
 	if err != nil {
 		return fanout.Endpoint{}, false, err
+	}
+	_, isDry := dryrun.Of(ctx)
+	if old != nil && old.Target != ep.Target && s.opts.EndpointMoved != nil && !isDry {
+		s.opts.EndpointMoved(a, ep.ID)
 	}
 	return ep, old == nil, nil
 }

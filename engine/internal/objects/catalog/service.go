@@ -27,6 +27,9 @@ type Options struct {
 
 	// AppDeleted, if not nil, is called when an application may have been deleted. It must not block.
 	AppDeleted func(account.ID)
+
+	// EndpointMoved, if not nil, is called when an endpoint has got another URL.
+	EndpointMoved func(a account.ID, endpoint fanout.ID)
 }
 
 // A Service is the catalog of all accounts. It is safe for concurrent use.
