@@ -452,6 +452,35 @@ func TestProxyRetriesOnlyRequestsWithoutEffect(t *testing.T) {
 	}
 }
 
+// Many providers never repeat a request. So one to an inbox waits longer than others, and goes to the next
+// leader if the first did not respond.
+func TestRequestToInboxOutlastsElection(t *testing.T) {
+	t.Parallel()
+	c := following("n2")
+	c.reply = func(_ context.Context, _ *fasthttp.Request, resp *fasthttp.Response) error {
+		if c.timesAsked() == 1 {
+			c.change(func() { c.standing.Leader = "" })
+			return fmt.Errorf("%w: broken off", ErrUnanswered)
+		}
+		resp.SetStatusCode(200)
+		return nil
+	}
+	const patience = 200 * time.Millisecond
+	s := startServer(t, Options{Dev: true, Cluster: c, NodeID: "n1", LeaderPatience: patience}, nil)
+	var request fasthttp.RequestCtx
+	request.Request.Header.SetMethod("POST")
+	request.Request.SetRequestURI("http://localhost/in/token")
+	var posting sync.WaitGroup
+	posting.Go(func() { s.Handler()(&request) })
+	eventually(t, "the request waits", func() bool { return c.timesAsked() == 1 && s.proxy.waiting.Load() == 1 })
+	s.do("GET", "/v1/jobs", "hp_live_x", "").refused(503, "no node leads") // it began later
+	c.change(func() { c.standing.Leader = "n3" })
+	posting.Wait()
+	if status := request.Response.StatusCode(); status != 200 || c.timesAsked() != 2 {
+		t.Errorf("%d after asking %q: %s", status, c.asked, request.Response.Body())
+	}
+}
+
 // An unreachable leader is reported as such, and the cause is logged at a limited rate.
 func TestUnreachableLeaderIsReported(t *testing.T) {
 	t.Parallel()

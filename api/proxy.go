@@ -52,6 +52,10 @@ var (
 	}
 )
 
+// sentOncePatience multiplies Options.LeaderPatience for an inbox. An election takes up to two seconds, and
+// GitHub waits for ten.
+const sentOncePatience = 5
+
 // unreachableLogInterval is the minimum interval between warnings about an unreachable leader.
 const unreachableLogInterval = 30 * time.Second
 
@@ -144,11 +148,18 @@ func handleLocally(c *web.Call) error {
 
 // handleOnLeader calls handleLocally if this node is the leader, and forwards the request
 // otherwise. It waits for a leader if none is known.
+//
+// A request that is sent only once waits longer. If its leader does not respond, it also goes to the next
+// one: a duplicate, which an inbox recognizes by the provider's id, is better than a loss.
 func (s *Server) handleOnLeader(c *web.Call) error {
-	cluster := s.o.Cluster
+	cluster, isSentOnce := s.o.Cluster, c.Route.Flags&web.SentOnce != 0
 	until := s.now().Add(s.proxy.leaderWait)
-	tried := ""       // the leader that was tried without success; reset when leadership changes
-	var sendErr error // why it could not be reached, or nil
+	if isSentOnce {
+		until = s.now().Add(sentOncePatience * s.proxy.leaderWait)
+	}
+	var unanswered error // of an earlier leader, which may have accepted the request
+	tried := ""          // the leader that was tried without success; reset when leadership changes
+	var sendErr error    // why it could not be reached, or nil
 	for {
 		leader, self, changed := cluster.Leader()
 		var transferred <-chan struct{} // nil unless a transfer blocks requests
@@ -178,7 +189,10 @@ func (s *Server) handleOnLeader(c *web.Call) error {
 				return s.explainMissingRoute(c, leader)
 			}
 			if err != nil && !errors.Is(err, ErrNotSent) {
-				return err
+				if !isSentOnce {
+					return err
+				}
+				unanswered = err
 			}
 			tried, sendErr = leader, err
 			continue
@@ -188,6 +202,9 @@ func (s *Server) handleOnLeader(c *web.Call) error {
 			return web.ErrNotLeader
 		}
 		if err := s.proxy.await(s.env.Context, changed, transferred, until.Sub(s.now())); err != nil {
+			if unanswered != nil {
+				return unanswered
+			}
 			if sendErr != nil && leader == tried && s.env.Context.Err() == nil {
 				return s.leaderUnreachable(leader, sendErr)
 			}

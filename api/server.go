@@ -170,6 +170,9 @@ func (s *Server) Handler() fasthttp.RequestHandler {
 // again. The caller must authenticate the node and limit body sizes.
 func (s *Server) PeerHandler() fasthttp.RequestHandler { return s.servePeer }
 
+// CheckSources returns an error for each wrong URL in a value of Options.Sources. It connects to nothing.
+func CheckSources(urls []string) []error { return source.Check(urls) }
+
 // Drain makes GET /readyz fail and closes each connection after its next response, so that load
 // balancers switch to other servers. Requests are still served, but no source is read further,
 // and no poll waits.

@@ -40,7 +40,7 @@ for platform in ${PLATFORMS:-linux/amd64 linux/arm64 darwin/amd64 darwin/arm64};
 	done
 	cp README.md CHANGELOG.md LICENSE "$dir"
 	cp internal/script/worker/globals/cldr/LICENSE "$dir/LICENSE-CLDR"
-	if [ "${platform%/*}" = linux ]; then cp deploy/systemd/harepost.service "$dir"; fi
+	if [ "${platform%/*}" = linux ]; then cp deploy/systemd/harepost.service deploy/systemd/harepost.socket "$dir"; fi
 	# When root unpacks the archive, the files must not belong to the builder's user id.
 	tar -czf "$dir.tar.gz" --owner=0 --group=0 --numeric-owner -C "$work" "$name"
 done

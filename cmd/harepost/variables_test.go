@@ -136,7 +136,7 @@ func TestEverySettingOfTheServerRefusesWhatItCannotRead(t *testing.T) {
 // Compose's command and Kubernetes' args keep quotes as an environment file does.
 func TestEveryArgumentOfTheServerIsUnquoted(t *testing.T) {
 	eachSetting(t, "serve", func(tr trial, f *kong.Flag, valid string) {
-		if f.Name == "config" {
+		if f.Name == "config" || f.Name == "check" { // no config file has them
 			return
 		}
 		want, _, _ := tr.parse(f, "--"+f.Name+"="+valid)

@@ -144,3 +144,16 @@ func TestNodeWithoutMajorityIsAliveAndNotReady(t *testing.T) {
 	}
 	n.stop()
 }
+
+func TestNodeThatWaitsForPeersSaysSo(t *testing.T) {
+	t.Parallel()
+	c := newTestCluster(t, 3)
+	first := c.nodes[0]
+	first.launch()
+	first.waitLog("waiting for other nodes")
+	if r := runProcess(t, nil, "status", "--url", first.URL); r.Status == exitOK || !strings.Contains(r.Stdout+r.Stderr, "waits for the nodes of its --join") {
+		t.Errorf("%+v", r)
+	}
+	c.start()
+	c.createAccount()
+}

@@ -39,7 +39,7 @@ func TestDistArchiveIsCompleteAndHasTheProgramOfImageAndTests(t *testing.T) {
 	run(out, "tar -xzf "+name+".tar.gz")
 	dir := filepath.Join(out, name)
 	const files = "CHANGELOG.md LICENSE LICENSE-CLDR README.md completions/harepost.bash completions/harepost.fish " +
-		"completions/harepost.zsh harepost harepost.service"
+		"completions/harepost.zsh harepost harepost.service harepost.socket"
 	if got := run(dir, "find * -type f -size +0 | sort"); got != files {
 		t.Errorf("the archive has %s, want %s", got, files)
 	}

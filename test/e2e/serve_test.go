@@ -280,3 +280,23 @@ func TestDrainDelayServesRequestsWhileNotReady(t *testing.T) {
 		t.Errorf("a second SIGTERM ended it with exit status %d, want 143", status)
 	}
 }
+
+func TestCheckReportsEveryMistakeAndTouchesNothing(t *testing.T) {
+	t.Parallel()
+	s := startServer(t, "--dev")
+	if r := runProcess(t, nil, "serve", "--check", "--dev", "--listen", s.Address, "--data-dir", s.DataDir); r.Status != exitOK {
+		t.Errorf("beside a running server: %+v", r)
+	}
+	dir := filepath.Join(t.TempDir(), "data")
+	config := cmdtest.TempFile(t, "max-inflight = 5\ndrain-delay = soon\ndata-dir = "+dir+"\n")
+	r := runProcess(t, []string{"HAREPOST_RATE_LIMIT=-1"}, "serve", "--check", "--config", config, "--egress-allow", "lan",
+		"--max-headers", "0", "--encryption-key-file", filepath.Join(dir, "key"), "--source", "ftp://127.0.0.1/")
+	for _, want := range []string{"line 1", "line 2", "--rate-limit", "--egress-allow", "--max-headers", "--encryption-key-file", "source", "7 mistakes"} {
+		if r.Status != exitUsage || !strings.Contains(r.Stderr, want) {
+			t.Errorf("want %q: %+v", want, r)
+		}
+	}
+	if _, err := os.Stat(dir); !os.IsNotExist(err) {
+		t.Errorf("the data directory was created: %v", err)
+	}
+}

@@ -22,6 +22,8 @@ const (
 // closed. serve must close the connection. Serve waits out temporary errors, so that a brief
 // shortage of file descriptors does not stop the server.
 func (tr *Tracker) Serve(ln net.Listener, serve func(*Conn)) error {
+	tr.accepting.Add(1)
+	defer tr.accepting.Add(-1)
 	tr.addListener(ln)
 	wait := time.Duration(0)
 	for {
@@ -61,6 +63,19 @@ func (tr *Tracker) addListener(ln net.Listener) {
 	tr.listeners = append(tr.listeners, ln)
 }
 
+func (tr *Tracker) closeListeners() {
+	tr.mu.Lock()
+	defer tr.mu.Unlock()
+	tr.closeListenersLocked()
+}
+
+func (tr *Tracker) closeListenersLocked() {
+	for _, ln := range tr.listeners {
+		ln.Close()
+	}
+	tr.listeners = nil
+}
+
 func (tr *Tracker) start(nc net.Conn, serve func(*Conn)) {
 	tr.serving.Add(1) // before Admit, so that Shutdown sees every connection that Stop did not refuse
 	c := tr.Admit(nc)
@@ -90,8 +105,13 @@ func isTemporary(err error) bool {
 // Shutdown calls Stop, and closes each connection when it is between requests. It returns when all
 // have been served, or with ctx's error.
 func (tr *Tracker) Shutdown(ctx context.Context) error {
-	tr.Stop()
 	tick := time.Tick(shutdownInterval)
+	tr.closeListeners()
+	for tr.accepting.Load() > 0 && ctx.Err() == nil { // Stop would drop a connection that was just accepted
+		<-tick
+		tr.closeListeners()
+	}
+	tr.Stop()
 	for tr.serving.Load() > 0 {
 		now := int64(time.Since(epoch))
 		for _, c := range tr.appendOpen(nil) {

@@ -76,7 +76,8 @@ type Tracker struct {
 	stopLoop  sync.Once      // closes loopDone
 	loop      sync.WaitGroup // waits for the loop
 
-	serving atomic.Int64 // goroutines that Serve has started
+	serving   atomic.Int64 // goroutines that Serve has started
+	accepting atomic.Int64 // calls of Serve that have not returned
 
 	mu        sync.Mutex
 	open      map[*Conn]struct{}
@@ -263,9 +264,7 @@ func (tr *Tracker) Stop() {
 		return
 	}
 	close(tr.stopping)
-	for _, ln := range tr.listeners {
-		ln.Close()
-	}
+	tr.closeListenersLocked()
 }
 
 // appendOpen appends the open connections to list.

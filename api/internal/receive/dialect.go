@@ -68,7 +68,7 @@ func (s *Inboxes) Dialect() *web.Dialect {
 	}
 	for _, method := range []string{fasthttp.MethodPost, fasthttp.MethodPut, fasthttp.MethodGet} {
 		d.Routes = append(d.Routes, web.Route{
-			Method: method, Path: Root + "/{token}", Scope: web.NoScope, Handle: s.receive, Flags: web.ForeignQuery | web.ForeignBody,
+			Method: method, Path: Root + "/{token}", Scope: web.NoScope, Handle: s.receive, Flags: web.ForeignQuery | web.ForeignBody | web.SentOnce,
 		})
 	}
 	return d

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"log/slog"
 	"strconv"
 	"sync"
 	"time"
@@ -47,6 +48,18 @@ func NewSet(env *web.Env, sends *sendreq.Parser, urls []string) *Set {
 		set.All = append(set.All, newSource(env, sends, c, err))
 	}
 	return set
+}
+
+// Check returns an error for each wrong URL. It connects to nothing.
+func Check(urls []string) (flaws []error) {
+	set := NewSet(&web.Env{Log: slog.New(slog.DiscardHandler)}, nil, urls)
+	defer set.cancel()
+	for _, s := range set.All {
+		if s.flaw != nil {
+			flaws = append(flaws, fmt.Errorf("source %s: %w", s.name, s.flaw))
+		}
+	}
+	return flaws
 }
 
 func newSource(env *web.Env, sends *sendreq.Parser, c config, flaw error) *Source {

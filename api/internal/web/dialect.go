@@ -97,6 +97,8 @@ const (
 	ForeignQuery
 	// ForeignBody marks a route that takes its body as it comes, even with a Content-Encoding.
 	ForeignBody
+	// SentOnce marks a route whose callers may never repeat a refused request. It outlasts an election.
+	SentOnce
 	// DialectFlag is the first flag that a dialect may define for itself.
 	DialectFlag
 )

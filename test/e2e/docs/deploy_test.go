@@ -21,6 +21,7 @@ import (
 
 	"github.com/harepost/harepost/internal/condition"
 	"github.com/harepost/harepost/test/harnesstest"
+	"github.com/harepost/harepost/test/must"
 )
 
 var (
@@ -212,7 +213,7 @@ func runTool(t *testing.T, tool string, args ...string) {
 	}
 }
 
-// TestUnit verifies the systemd unit, with its program path replaced by one that exists.
+// TestUnit verifies the systemd units, with the program path replaced by one that exists.
 func TestUnit(t *testing.T) {
 	text, err := os.ReadFile(filepath.Join(root, "deploy", "systemd", "harepost.service"))
 	if err != nil {
@@ -222,7 +223,13 @@ func TestUnit(t *testing.T) {
 	if err := os.WriteFile(unit, bytes.ReplaceAll(text, []byte("/usr/local/bin/harepost"), []byte(harnesstest.Program(t))), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	runTool(t, "systemd-analyze", "verify", "--man=no", unit)
+	socket, err := os.ReadFile(filepath.Join(root, "deploy", "systemd", "harepost.socket"))
+	must.NoError(t, err)
+	socketUnit := filepath.Join(filepath.Dir(unit), "harepost.socket")
+	must.NoError(t, os.WriteFile(socketUnit, socket, 0o600))
+	runTool(t, "systemd-analyze", "verify", "--man=no", unit, socketUnit)
+	address := regexp.MustCompile(`(?m)^ListenStream=(.+)$`).FindSubmatch(socket)[1]
+	must.Equal(t, "the service listens on the socket's address", bytes.Contains(text, []byte(" HAREPOST_LISTEN="+string(address)+" ")), true)
 }
 
 // A server on 0.0.0.0 cannot be reached in a network that has only IPv6.

@@ -96,6 +96,9 @@ var conditionSeries = regexp.MustCompile(`(?m)^harepost_conditions\{kind="([^"]+
 func (s *survey) readMetrics(base string, h *http.Client) (hasSources bool) {
 	resp, body, err := probe(s.ctx, h, base+"/metrics", maxMetricsBytes)
 	page := string(body)
+	if err == nil && resp.StatusCode == http.StatusServiceUnavailable && s.ready.Error != "" {
+		return false // a node that waits for its peers has no metrics, and the report has that reason
+	}
 	if err != nil || resp.StatusCode != http.StatusOK || !strings.Contains(page, "\nharepost_") {
 		s.addWithheld("metrics", "/metrics")
 		return false

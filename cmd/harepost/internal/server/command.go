@@ -16,6 +16,7 @@ import (
 // group by its first word.
 type Cmd struct {
 	Config string `name:"config" group:"Server" common:"" placeholder:"FILE" help:"File of \"flag = value\" lines. Flags and environment variables override it."`
+	Check  bool   `name:"check" group:"Server" common:"" help:"Report the mistakes in the settings and in the files that they name, and exit. Opens no port and no data, so it works beside a running server."`
 
 	DataDir    string `name:"data-dir" group:"Server" common:"" required:"" placeholder:"DIR" help:"Directory for all data. Created if it does not exist."`
 	Listen     string `name:"listen" group:"Network" common:"" default:"127.0.0.1:8080" help:"Address of the API. Serves plain HTTP unless --tls-cert is set. Leave empty to use only --unix-socket."`
@@ -61,7 +62,8 @@ type Cmd struct {
 	consoleFlags `embed:"" group:"Console and portal"`
 	clusterFlags `embed:"" group:"Cluster"`
 
-	setFlags []string // see isSet
+	setFlags     []string // see isSet
+	fileMistakes []error  // in the config file; without --check, parsing ends with the first
 }
 
 type limitFlags struct {
@@ -107,8 +109,8 @@ type policyFlags struct {
 }
 
 type logFlags struct {
-	DrainDelay     time.Duration `name:"drain-delay" default:"0s" help:"On SIGTERM, how long to report not ready before refusing connections."`
-	DrainTimeout   time.Duration `name:"drain-timeout" default:"30s" help:"On SIGTERM, how long to wait for requests and attempts. Unfinished attempts are retried after the next start."`
+	DrainDelay     time.Duration `name:"drain-delay" default:"0s" help:"On SIGTERM, how long to report not ready and work as usual, before the shutdown begins."`
+	DrainTimeout   time.Duration `name:"drain-timeout" default:"30s" help:"On SIGTERM, how long to wait for attempts, while requests are still accepted, and then for the last requests. Unfinished attempts are retried after the next start."`
 	LogLevel       string        `name:"log-level" default:"info" enum:"debug,info,warn,error" help:"Minimum log level: debug, info, warn or error."`
 	LogFormat      string        `name:"log-format" default:"auto" enum:"auto,text,json" help:"Log format: text, json, or auto (text on a terminal, otherwise JSON)."`
 	TraceReceivers bool          `name:"trace-receivers" help:"Send the header traceparent with traced deliveries. Tracing itself is set by the OTEL_ variables."`
@@ -130,7 +132,11 @@ GOGC and GOMEMLIMIT work as in any Go program, but the memory budget may lower t
 
 // Run serves until it is interrupted or the storage fails.
 func (c *Cmd) Run(sh *terminal.Shell) error {
+	if c.Check {
+		return c.check(sh)
+	}
 	reloads := sh.ReloadRequests()
+	c.outliveLogReader(sh)
 	cfg, err := c.Load(sh.Err)
 	if err != nil {
 		return err

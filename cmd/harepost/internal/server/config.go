@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"net/netip"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -58,10 +59,18 @@ type Config struct {
 
 // Load validates the flags and reads the files that they name. The server will log to logs.
 func (c *Cmd) Load(logs io.Writer) (Config, error) {
-	cfg := Config{Cmd: *c}
+	cfg, mistakes := c.load(logs)
+	if len(mistakes) > 0 {
+		return Config{}, exit.With(exit.Usage, mistakes[0])
+	}
+	return cfg, nil
+}
+
+// load is Load, but continues after a mistake.
+func (c *Cmd) load(logs io.Writer) (cfg Config, mistakes []error) {
+	cfg = Config{Cmd: *c, logger: newLogger(logs, c.LogLevel, c.LogFormat)}
+	mistakes = slices.Concat(c.fileMistakes, []error{c.checkListen()}, c.checkNumbers())
 	checks := []func() error{
-		c.checkListen,
-		c.checkNumbers,
 		c.checkResolver,
 		func() (err error) { cfg.egressAllow, err = parsePrefixes("--egress-allow", c.EgressAllow); return err },
 		func() (err error) {
@@ -82,11 +91,11 @@ func (c *Cmd) Load(logs io.Writer) (Config, error) {
 		c.checkCluster,
 		func() (err error) { cfg.joinToken, err = c.joinToken(); return err },
 		func() (err error) { cfg.rootCAs, err = flagvalue.ReadCAs("--egress-ca", c.EgressCA); return err },
+		cfg.openKeyring,
+		cfg.openCertificate,
 	}
 	for _, check := range checks {
-		if err := check(); err != nil {
-			return Config{}, exit.With(exit.Usage, err)
-		}
+		mistakes = append(mistakes, check())
 	}
 	if os.Getenv(osfile.EmptyDiskVariable) == "true" {
 		cfg.FS = osfile.AsIfEmpty(osfile.FS)
@@ -97,21 +106,28 @@ func (c *Cmd) Load(logs io.Writer) (Config, error) {
 	if c.Dev && len(cfg.portalAllow) == 0 {
 		cfg.portalAllow = loopbackPrefixes()
 	}
-	if c.EncryptionKeyFile != "" {
-		var err error
-		if cfg.keyring, err = seal.OpenKeyring(c.EncryptionKeyFile); err != nil {
-			return Config{}, exit.With(exit.Usage, fmt.Errorf("--encryption-key-file: %w", err))
-		}
-	}
-	cfg.logger = newLogger(logs, c.LogLevel, c.LogFormat)
-	if c.TLSCert != "" {
-		var err error
-		if cfg.certificate, err = openCertificate(c.TLSCert, c.TLSKey, cfg.logger); err != nil {
-			return Config{}, exit.With(exit.Usage, err)
-		}
-	}
-	return cfg, nil
+	return cfg, slices.DeleteFunc(mistakes, func(err error) bool { return err == nil })
 }
+
+func (c *Config) openKeyring() (err error) {
+	if c.EncryptionKeyFile == "" {
+		return nil
+	}
+	if c.keyring, err = seal.OpenKeyring(c.EncryptionKeyFile); err != nil {
+		return fmt.Errorf("--encryption-key-file: %w", err)
+	}
+	return nil
+}
+
+func (c *Config) openCertificate() (err error) {
+	if c.TLSCert != "" && c.TLSKey != "" {
+		c.certificate, err = openCertificate(c.TLSCert, c.TLSKey, c.logger)
+	}
+	return err
+}
+
+// sources returns the URLs of --source.
+func (c *Cmd) sources() []string { return strings.Fields(strings.Join(c.Sources, " ")) }
 
 func loopbackPrefixes() []netip.Prefix {
 	return []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8"), netip.MustParsePrefix("::1/128")}
@@ -173,7 +189,12 @@ func (c *Cmd) breakerFailures() int {
 	return c.BreakerFailures
 }
 
-func (c *Cmd) checkNumbers() error {
+func (c *Cmd) checkNumbers() (mistakes []error) {
+	refuseIf := func(isWrong bool, format string, args ...any) {
+		if isWrong {
+			mistakes = append(mistakes, fmt.Errorf(format, args...))
+		}
+	}
 	positive := []struct {
 		flag  string
 		value int
@@ -188,16 +209,10 @@ func (c *Cmd) checkNumbers() error {
 		{"min-body-bytes-per-second", c.MinBodyRate},
 	}
 	for _, p := range positive {
-		if p.value <= 0 {
-			return fmt.Errorf("--%s must be above 0, not %d", p.flag, p.value)
-		}
+		refuseIf(p.value <= 0, "--%s must be above 0, not %d", p.flag, p.value)
 	}
-	if err := c.checkInboxes(); err != nil {
-		return err
-	}
-	if c.MaxPayloadBytes <= 0 {
-		return fmt.Errorf("--max-payload-bytes-in-flight must be above 0, not %d", c.MaxPayloadBytes)
-	}
+	mistakes = append(mistakes, c.checkInboxes())
+	refuseIf(c.MaxPayloadBytes <= 0, "--max-payload-bytes-in-flight must be above 0, not %d", c.MaxPayloadBytes)
 	bounded := []struct {
 		flag         string
 		value, limit int
@@ -207,14 +222,12 @@ func (c *Cmd) checkNumbers() error {
 		{"max-headers", c.MaxHeaders, maxHeaders},
 	}
 	for _, b := range bounded {
-		if b.value > b.limit {
-			return fmt.Errorf("--%s must be at most %d (a limit of the storage format), not %d", b.flag, b.limit, b.value)
-		}
+		refuseIf(b.value > b.limit, "--%s must be at most %d (a limit of the storage format), not %d", b.flag, b.limit, b.value)
 	}
-	if largest := c.largestBody(); c.MaxBodyBytes < largest || c.MaxAccountBodyBytes <= 0 {
-		return fmt.Errorf("--max-body-bytes-in-flight %d and --max-account-body-bytes-in-flight %d must be above 0, and the first must be at least %d to fit the largest request",
-			c.MaxBodyBytes, c.MaxAccountBodyBytes, largest)
-	}
+	largest := c.largestBody()
+	refuseIf(c.MaxBodyBytes < largest || c.MaxAccountBodyBytes <= 0,
+		"--max-body-bytes-in-flight %d and --max-account-body-bytes-in-flight %d must be above 0, and the first must be at least %d to fit the largest request",
+		c.MaxBodyBytes, c.MaxAccountBodyBytes, largest)
 	durations := []struct {
 		flag       string
 		value, min time.Duration
@@ -228,39 +241,26 @@ func (c *Cmd) checkNumbers() error {
 		{"drain-timeout", c.DrainTimeout, 100 * time.Millisecond},
 	}
 	for _, d := range durations {
-		if d.value < d.min {
-			return fmt.Errorf("--%s must be at least %s, not %s", d.flag, d.min, d.value)
-		}
+		refuseIf(d.value < d.min, "--%s must be at least %s, not %s", d.flag, d.min, d.value)
 	}
-	switch {
-	case c.MemoryBudgetBytes != 0 && c.MemoryBudgetBytes < minMemoryBytes:
-		return fmt.Errorf("--memory-budget-bytes must be 0 (the limit of the container or unit) or at least %dMiB, not %d bytes", minMemoryBytes>>20, c.MemoryBudgetBytes)
-	case c.MaxResponseBytes <= 0:
-		return fmt.Errorf("--max-response-bytes-in-flight must be above 0, not %d", c.MaxResponseBytes)
-	case c.DuplicateFilterBytes <= 0:
-		return fmt.Errorf("--duplicate-filter-bytes must be above 0, not %d", c.DuplicateFilterBytes)
-	case c.MaxAddressConnections < 0:
-		return fmt.Errorf("--max-connections-per-address must not be negative (0 is no limit), not %d", c.MaxAddressConnections)
-	case c.MaxTimeout != 0 && (c.MaxTimeout < time.Second || c.MaxTimeout > 2*time.Hour):
-		return fmt.Errorf("--max-timeout must be from 1s to 2h (0 is 30s, and 15m for schedules and under /v2), not %s", c.MaxTimeout)
-	case c.RetentionPayload < 0:
-		return fmt.Errorf("--retention-payload must not be negative (0 is as long as the delivery), not %s", c.RetentionPayload)
-	case c.MaxDataBytes != 0 && c.MaxDataBytes < MinDataBytes:
-		return fmt.Errorf("--max-data-bytes must be 0 (no limit) or at least %d (the log needs that much), not %d", MinDataBytes, c.MaxDataBytes)
-	}
-	if c.MaxSends < 0 {
-		return fmt.Errorf("--max-concurrent-sends must not be negative (0 selects the default), not %d", c.MaxSends)
-	}
-	if c.RateLimit < 0 {
-		return fmt.Errorf("--rate-limit must not be negative (0 is no limit), not %d", c.RateLimit)
-	}
-	if c.BreakerFailures < 0 {
-		return fmt.Errorf("--breaker-failures must not be negative (0 is never), not %d", c.BreakerFailures)
-	}
-	if c.LaneConcurrency > c.MaxInFlight {
-		return fmt.Errorf("--destination-concurrency %d must not exceed --max-in-flight %d", c.LaneConcurrency, c.MaxInFlight)
-	}
-	return nil
+	refuseIf(c.MemoryBudgetBytes != 0 && c.MemoryBudgetBytes < minMemoryBytes,
+		"--memory-budget-bytes must be 0 (the limit of the container or unit) or at least %dMiB, not %d bytes", minMemoryBytes>>20, c.MemoryBudgetBytes)
+	refuseIf(c.MaxResponseBytes <= 0, "--max-response-bytes-in-flight must be above 0, not %d", c.MaxResponseBytes)
+	refuseIf(c.DuplicateFilterBytes <= 0, "--duplicate-filter-bytes must be above 0, not %d", c.DuplicateFilterBytes)
+	refuseIf(c.MaxAddressConnections < 0,
+		"--max-connections-per-address must not be negative (0 is no limit), not %d", c.MaxAddressConnections)
+	refuseIf(c.MaxTimeout != 0 && (c.MaxTimeout < time.Second || c.MaxTimeout > 2*time.Hour),
+		"--max-timeout must be from 1s to 2h (0 is 30s, and 15m for schedules and under /v2), not %s", c.MaxTimeout)
+	refuseIf(c.RetentionPayload < 0,
+		"--retention-payload must not be negative (0 is as long as the delivery), not %s", c.RetentionPayload)
+	refuseIf(c.MaxDataBytes != 0 && c.MaxDataBytes < MinDataBytes,
+		"--max-data-bytes must be 0 (no limit) or at least %d (the log needs that much), not %d", MinDataBytes, c.MaxDataBytes)
+	refuseIf(c.MaxSends < 0, "--max-concurrent-sends must not be negative (0 selects the default), not %d", c.MaxSends)
+	refuseIf(c.RateLimit < 0, "--rate-limit must not be negative (0 is no limit), not %d", c.RateLimit)
+	refuseIf(c.BreakerFailures < 0, "--breaker-failures must not be negative (0 is never), not %d", c.BreakerFailures)
+	refuseIf(c.LaneConcurrency > c.MaxInFlight,
+		"--destination-concurrency %d must not exceed --max-in-flight %d", c.LaneConcurrency, c.MaxInFlight)
+	return mistakes
 }
 
 // largestBody returns the maximum body size of any request.

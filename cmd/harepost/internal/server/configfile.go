@@ -33,12 +33,23 @@ func (c *Cmd) BeforeResolve(ctx *kong.Context) error {
 	if err != nil {
 		return exit.Usagef("--config: %w", err)
 	}
-	settings, err := parseConfigFile(string(text), node)
-	if err != nil {
-		return exit.Usagef("--config %s: %w", name, err)
+	settings, mistakes := parseConfigFile(string(text), node)
+	for _, err := range mistakes {
+		c.fileMistakes = append(c.fileMistakes, exit.Usagef("--config %s: %w", name, err))
+	}
+	if len(mistakes) > 0 && !canCheckOn(ctx, node, settings) {
+		return c.fileMistakes[0]
 	}
 	ctx.AddResolver(configFile{name, settings})
 	return nil
+}
+
+// canCheckOn reports whether --check is given and can continue after a mistake in the file. Without a data
+// directory, kong would report only that, and not the line that was meant to set it.
+func canCheckOn(ctx *kong.Context, node *kong.Node, settings map[string]setting) bool {
+	check := findFlag(node, "check")
+	_, hasDataDir := settings["data-dir"]
+	return check != nil && ctx.FlagValue(check) == true && (hasDataDir || ctx.FlagValue(findFlag(node, "data-dir")) != "")
 }
 
 // AfterApply is called by kong when all flags have their values. It notes which ones the operator has set.
@@ -72,7 +83,7 @@ func findFlag(node *kong.Node, name string) *kong.Flag {
 func nearFlags(node *kong.Node, name string) []string {
 	var names []string
 	for _, f := range node.Flags {
-		if f.Name != "config" && !f.Hidden {
+		if isForFile(f) && !f.Hidden {
 			names = append(names, f.Name)
 		}
 	}
@@ -93,48 +104,59 @@ type setting struct {
 //
 // Kong's TOML and YAML loaders cannot replace this: existing files have unquoted values and are
 // valid in neither format. Values are validated here so that errors can name the line.
-func parseConfigFile(text string, node *kong.Node) (map[string]setting, error) {
-	settings := make(map[string]setting)
+func parseConfigFile(text string, node *kong.Node) (settings map[string]setting, mistakes []error) {
+	settings = make(map[string]setting)
 	lines := strings.Split(strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(text), "\n")
 	for i, line := range lines {
 		line = strings.TrimSpace(line)
 		if line == "" || strings.HasPrefix(line, "#") {
 			continue
 		}
-		written, whole, ok := strings.Cut(line, "=")
-		if words := strings.Fields(written); !ok || strings.Contains(written, "://") || len(words) > 1 && findFlag(node, words[0]) != nil {
-			// The equals sign may be part of a secret, so the line is not quoted.
-			return nil, fmt.Errorf("line %d is not \"flag = value\"", i+1)
+		if err := addSetting(settings, line, i+1, node); err != nil {
+			mistakes = append(mistakes, err)
 		}
-		written = strings.TrimSpace(written)
-		name := strings.ReplaceAll(strings.ToLower(written), "_", "-")
-		flag := findFlag(node, name)
-		if name == "config" || flag == nil {
-			return nil, fmt.Errorf("line %d: there is no flag %q%s", i+1, written, nearest.Question(nearFlags(node, name)))
-		}
-		first, repeated := settings[flag.Name]
-		if repeated && flag.Name != "source" {
-			names := strings.Join(append([]string{flag.Name}, flag.Aliases...), " or ")
-			return nil, fmt.Errorf("line %d: %s is set twice, first in line %d", i+1, names, first.line)
-		}
-		value, err := configValue(whole)
-		mayBeSecret := flag.PlaceHolder == "SECRET" || flag.PlaceHolder == "TOKEN" || strings.Contains(whole, "://") || strings.Contains(whole, "@")
-		if err != nil && mayBeSecret {
-			err = errors.New("put one pair of quotes around the whole value") // err would show the secret
-		}
-		if err == nil {
-			value = enumValue(flag, value)
-			err = checkConfigValue(flag, value)
-		}
-		if err != nil {
-			return nil, fmt.Errorf("line %d: %s: %w", i+1, name, err)
-		}
-		if repeated {
-			value = first.value + " " + value
-		}
-		settings[flag.Name] = setting{i + 1, value, strings.TrimSpace(whole)}
 	}
-	return settings, nil
+	return settings, mistakes
+}
+
+// isForFile reports whether a config file may set a flag.
+func isForFile(f *kong.Flag) bool { return f.Name != "config" && f.Name != "check" }
+
+// addSetting parses the line with a number.
+func addSetting(settings map[string]setting, line string, number int, node *kong.Node) error {
+	written, whole, ok := strings.Cut(line, "=")
+	if words := strings.Fields(written); !ok || strings.Contains(written, "://") || len(words) > 1 && findFlag(node, words[0]) != nil {
+		// The equals sign may be part of a secret, so the line is not quoted.
+		return fmt.Errorf("line %d is not \"flag = value\"", number)
+	}
+	written = strings.TrimSpace(written)
+	name := strings.ReplaceAll(strings.ToLower(written), "_", "-")
+	flag := findFlag(node, name)
+	if flag == nil || !isForFile(flag) {
+		return fmt.Errorf("line %d: there is no flag %q%s", number, written, nearest.Question(nearFlags(node, name)))
+	}
+	first, repeated := settings[flag.Name]
+	if repeated && flag.Name != "source" {
+		names := strings.Join(append([]string{flag.Name}, flag.Aliases...), " or ")
+		return fmt.Errorf("line %d: %s is set twice, first in line %d", number, names, first.line)
+	}
+	value, err := configValue(whole)
+	mayBeSecret := flag.PlaceHolder == "SECRET" || flag.PlaceHolder == "TOKEN" || strings.Contains(whole, "://") || strings.Contains(whole, "@")
+	if err != nil && mayBeSecret {
+		err = errors.New("put one pair of quotes around the whole value") // err would show the secret
+	}
+	if err == nil {
+		value = enumValue(flag, value)
+		err = checkConfigValue(flag, value)
+	}
+	if err != nil {
+		return fmt.Errorf("line %d: %s: %w", number, name, err)
+	}
+	if repeated {
+		value = first.value + " " + value
+	}
+	settings[flag.Name] = setting{number, value, strings.TrimSpace(whole)}
+	return nil
 }
 
 // configValue returns the value of a line without quotes and comment. text is what follows

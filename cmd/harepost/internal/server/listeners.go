@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/cmd/harepost/internal/datadir"
+	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/cmd/harepost/internal/flagvalue"
 	"github.com/harepost/harepost/internal/syserr"
 )
@@ -31,16 +32,23 @@ type listeners struct {
 	inboxes net.Listener // optional; like tcp
 }
 
-// openListeners binds the configured addresses.
+// openListeners binds the configured addresses, except those for which systemd has passed a socket.
 func openListeners(cfg Config) (ls listeners, err error) {
 	defer func() {
 		if err != nil {
 			ls.close()
 		}
 	}()
+	passed, err := inheritSockets()
+	if err == nil {
+		err = passed.checkAddresses(cfg.Listen, cfg.InboxListen, cfg.UnixSocket)
+	}
+	if err != nil {
+		return ls, exit.With(exit.Usage, err)
+	}
 	ls.cert = cfg.certificate
 	if cfg.Listen != "" {
-		if ls.tcp, err = flagvalue.Listen(cfg.Listen); err != nil {
+		if ls.tcp, err = passed.listen(cfg.Listen, flagvalue.Listen); err != nil {
 			return ls, fmt.Errorf("--listen: %w", err)
 		}
 	}
@@ -48,14 +56,14 @@ func openListeners(cfg Config) (ls listeners, err error) {
 		ls.tcp = &tlsListener{ls.tcp, ls.cert.config()}
 	}
 	if cfg.InboxListen != "" {
-		if ls.inboxes, err = flagvalue.Listen(cfg.InboxListen); err != nil {
+		if ls.inboxes, err = passed.listen(cfg.InboxListen, flagvalue.Listen); err != nil {
 			return ls, fmt.Errorf("--inbox-listen: %w", err)
 		} else if ls.cert != nil {
 			ls.inboxes = &tlsListener{ls.inboxes, ls.cert.config()}
 		}
 	}
 	if cfg.UnixSocket != "" {
-		if ls.unix, err = listenUnix(cfg.UnixSocket); err != nil {
+		if ls.unix, err = passed.listen(cfg.UnixSocket, listenUnix); err != nil {
 			return ls, fmt.Errorf("--unix-socket: %w", err)
 		}
 	}
@@ -73,7 +81,7 @@ func (ls listeners) all() []net.Listener {
 	return all
 }
 
-// close closes the listeners and removes the socket file. It is idempotent.
+// close closes the listeners and removes the socket file, unless it is systemd's. It is idempotent.
 func (ls listeners) close() {
 	for _, ln := range ls.all() {
 		ln.Close()

@@ -63,13 +63,9 @@ func listenCluster(srv *Server, nodeOf func(address string) (id string, ok bool)
 	cfg := &srv.cfg
 	o := raftstore.StreamOptions{Bind: cfg.ClusterAddr, Advertise: cfg.ClusterAdvertise, NodeID: cfg.NodeID, NodeOf: nodeOf, Logger: srv.log}
 	if cfg.ClusterCert != "" {
-		files := raftstore.ClusterTLSFiles{Cert: cfg.ClusterCert, Key: cfg.ClusterKey, CA: cfg.ClusterCA}
 		var err error
-		if o.TLS, err = raftstore.LoadClusterTLS(files, srv.log); err != nil {
+		if o.TLS, err = loadClusterTLS(cfg); err != nil {
 			return nil, nil, exit.With(exit.Usage, err)
-		}
-		if got := o.TLS.NodeID(); got != cfg.NodeID {
-			return nil, nil, exit.Usagef("--cluster-cert %s is the certificate of node %s, and --node-id is %s", cfg.ClusterCert, got, cfg.NodeID)
 		}
 	}
 	layer, err := raftstore.Listen(o)
@@ -77,6 +73,15 @@ func listenCluster(srv *Server, nodeOf func(address string) (id string, ok bool)
 		return nil, nil, fmt.Errorf("--cluster-addr: %w", err)
 	}
 	return layer, o.TLS, nil
+}
+
+// loadClusterTLS reads the node's certificate, its key and the CA.
+func loadClusterTLS(cfg *Config) (*raftstore.ClusterTLS, error) {
+	certs, err := raftstore.LoadClusterTLS(raftstore.ClusterTLSFiles{Cert: cfg.ClusterCert, Key: cfg.ClusterKey, CA: cfg.ClusterCA}, cfg.logger)
+	if err == nil && certs.NodeID() != cfg.NodeID {
+		return nil, fmt.Errorf("--cluster-cert %s is the certificate of node %s, and --node-id is %s", cfg.ClusterCert, certs.NodeID(), cfg.NodeID)
+	}
+	return certs, err
 }
 
 // nodeOf returns the id of the node at address. It is not called before c.members is set.
@@ -100,6 +105,10 @@ func (c *clusterNode) open(ctx context.Context, srv *Server) (err error) {
 	c.server = raftstore.ServeInternal(c.layer.HTTPListener(), c.route, raftstore.InternalServerOptions{Logger: log})
 	if c.identity.ClusterID() == "" {
 		log.Info("waiting for other nodes", "node", cfg.NodeID, "address", address, "join", cfg.Join, "expect", cfg.BootstrapExpect)
+		if cfg.BootstrapExpect != 1 { // otherwise there is nothing to wait for
+			defer srv.listeners.refuseMeanwhile("node " + cfg.NodeID + " is in no cluster yet, and waits for the nodes of its --join: " +
+				"start them, or see this node's log for why they cannot be reached")()
+		}
 	}
 	if err := c.members.Form(ctx); err != nil {
 		return clusterError(err)

@@ -8,7 +8,6 @@ import (
 	"net"
 	"net/netip"
 	"os"
-	"strings"
 	"sync"
 	"time"
 
@@ -49,14 +48,16 @@ type Server struct {
 	backups   *backups.Scheduler // nil without --backup-to
 	traces    *otlp.Exporter     // nil if tracing is off
 
-	failed    chan error // receives the engine's fatal error; capacity 1
+	failed    chan error    // receives the engine's fatal error; capacity 1
+	drained   time.Duration // how much of --drain-timeout Run has used
 	closeOnce sync.Once
 	closeErr  error
 	gcTuner   *gcTuner // nil if the environment configures the GC
 }
 
 // Open binds the listeners, then locks and recovers the data directory. A cluster node first
-// waits for its peers, until ctx is canceled. Clients are not served before Run.
+// waits for its peers, until ctx is canceled, and responds with 503 meanwhile. Otherwise clients wait
+// until Run.
 func Open(ctx context.Context, cfg Config) (_ *Server, err error) {
 	srv := &Server{cfg: cfg, log: cfg.logger, failed: make(chan error, 1)}
 	defer func() {
@@ -214,7 +215,7 @@ func (srv *Server) engineOptions() engine.Options {
 		RetainAudit:       srv.cfg.RetentionAudit,
 		RetainPayload:     srv.cfg.RetentionPayload,
 		MaxDataBytes:      srv.cfg.MaxDataBytes,
-		DrainTimeout:      max(srv.cfg.DrainTimeout-srv.requestDrain()-srv.transferBudget(), minDrain),
+		DrainTimeout:      minDrain, // drain has waited for the attempts
 		Events:            srv.cfg.events,
 		ConsoleURL:        srv.publicConsoleURL(),
 		NamesInMetrics:    srv.cfg.MetricsCustomers,
@@ -266,7 +267,7 @@ func (srv *Server) apiOptions() api.Options {
 		IdleTimeout:         srv.cfg.IdleTimeout,
 		MaxTimeout:          srv.cfg.MaxTimeout,
 		ResponseBytes:       srv.cfg.MaxResponseBytes,
-		Sources:             strings.Fields(strings.Join(srv.cfg.Sources, " ")),
+		Sources:             srv.cfg.sources(),
 		Backups:             srv.backupStatus,
 		BackUpNow:           func() bool { return srv.backups.Request() },
 		Metrics:             srv.writeMetrics,
@@ -331,29 +332,6 @@ func (srv *Server) storageFailed(err error) error {
 	return exit.With(exit.StorageFailed, nil)
 }
 
-// drain turns readiness off, waits for load balancers to notice, transfers leadership, stops
-// accepting connections and finishes open requests. Close drains the engine.
-func (srv *Server) drain(served <-chan error) error {
-	srv.log.Info("draining", "delay", srv.cfg.DrainDelay, "timeout", srv.cfg.DrainTimeout)
-	srv.api.Drain()
-	select {
-	case <-time.After(srv.cfg.DrainDelay):
-	case err := <-srv.failed:
-		return srv.storageFailed(err)
-	}
-	srv.transferLeadership()
-	ctx, cancel := context.WithTimeout(context.Background(), srv.requestDrain())
-	defer cancel()
-	if err := srv.api.Shutdown(ctx); err != nil {
-		// Those clients get no response and will retry. Accepted sends are already durable.
-		srv.log.Warn("some requests did not finish before shutdown: consider a longer --drain-timeout", "error", err)
-	}
-	for range srv.listeners.all() {
-		<-served
-	}
-	return nil
-}
-
 // storageFailureOr returns the engine's storage failure if there was one, and otherwise err.
 func (srv *Server) storageFailureOr(err error) error {
 	select {
@@ -364,20 +342,9 @@ func (srv *Server) storageFailureOr(err error) error {
 	}
 }
 
-// requestDrain returns the share of --drain-timeout for API requests. Attempts get the larger
-// share, because they wait for a remote server and a request only for a sync.
-func (srv *Server) requestDrain() time.Duration { return srv.cfg.DrainTimeout / 4 }
-
-// minDrain is the minimum time that attempts get to finish.
-const minDrain = 10 * time.Millisecond
-
-// closeGrace is how long the engine may take to close after the drain timeout. Unfinished attempts
-// could run for another 30 s, longer than a supervisor would wait.
-const closeGrace = 2 * time.Second
-
-// Close waits for attempts, flushes the state and unlocks the directory. It gives up after the
-// drain timeout plus closeGrace; the next start then replays more of the log and repeats the
-// unfinished attempts. It is idempotent.
+// Close flushes the state and unlocks the directory. It gives up closeGrace after the end of the drain
+// timeout; the next start then replays more of the log and repeats the unfinished attempts. It is
+// idempotent.
 func (srv *Server) Close() error {
 	srv.closeOnce.Do(func() {
 		defer srv.traces.Close() // after the last attempt
@@ -410,7 +377,7 @@ func (srv *Server) Close() error {
 		select {
 		case srv.closeErr = <-closed:
 			srv.closeErr = srv.storageFailureOr(srv.closeErr)
-		case <-time.After(srv.cfg.DrainTimeout + closeGrace):
+		case <-time.After(max(srv.cfg.DrainTimeout-srv.drained, 0) + closeGrace):
 			srv.log.Warn("abandoning attempts that are still in flight; they are retried after the next start")
 		}
 	})

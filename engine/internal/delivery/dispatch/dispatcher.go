@@ -382,7 +382,12 @@ func (d *Dispatcher) Waiting() (deliveries, accounts int) {
 // waitingForCPU returns the number of in-memory deliveries whose first attempt may be delayed by a
 // lack of CPU. It excludes deliveries to slow, failing or unknown URLs, which may be waiting for
 // their receivers. d.mu must be held.
-func (d *Dispatcher) waitingForCPU() int { return d.sched.Stats().YoungSwift }
+func (d *Dispatcher) waitingForCPU() int {
+	if d.quiesced { // delaying sends would not start them
+		return 0
+	}
+	return d.sched.Stats().YoungSwift
+}
 
 // WaitingOf returns how many in-memory deliveries of an account await their first attempt.
 func (d *Dispatcher) WaitingOf(a account.ID) int {

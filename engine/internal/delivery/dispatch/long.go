@@ -6,7 +6,6 @@ import (
 
 // allowLong prepares an attempt whose timeout is above scheduler.LongAfter.
 func (w *attempter) allowLong() {
-	w.request.Interrupt = &w.interrupt
 	d := w.dispatcher
 	if !w.next.ExpectsLong && w.profile.MayBeJob {
 		d.mu.Lock()
@@ -34,8 +33,8 @@ func (d *Dispatcher) endEvicted() {
 	}
 }
 
-// Abandon interrupts the attempts with a long timeout, after Stop and once no record of the term can
-// be appended any more. The next leader repeats them.
+// Abandon interrupts the attempts, after Stop and once no record of the term can be appended any
+// more. The next leader repeats them.
 func (d *Dispatcher) Abandon() {
 	d.abandoned.Store(true)
 	d.mu.Lock()
@@ -45,8 +44,7 @@ func (d *Dispatcher) Abandon() {
 	}
 }
 
-// fireInterrupt ends the worker's present attempt, if that has a long timeout. The dispatcher's mu
-// must be held.
+// fireInterrupt ends the worker's present attempt. The dispatcher's mu must be held.
 func (w *worker) fireInterrupt() {
 	w.interrupted = true
 	w.interrupt.Fire()

@@ -1,0 +1,72 @@
+package server
+
+import (
+	"context"
+	"time"
+)
+
+const (
+	// keepAliveGrace is the shortest time in which responses have "Connection: close". A busy client uses
+	// up its keep-alive connections meanwhile. If the server closed them, a request could cross the close.
+	keepAliveGrace = 200 * time.Millisecond
+
+	// minDrain is the minimum time that attempts get to finish.
+	minDrain = 10 * time.Millisecond
+
+	// closeGrace is how long the engine may take to close after the drain timeout. Unfinished attempts
+	// could run for another 30 s, longer than a supervisor would wait.
+	closeGrace = 2 * time.Second
+)
+
+// drain turns readiness off, waits for load balancers to notice, transfers leadership, and lets the
+// running attempts finish. Only then does it stop accepting connections, because many senders never
+// repeat a refused request. Close closes the engine.
+func (srv *Server) drain(served <-chan error) error {
+	srv.log.Info("draining", "delay", srv.cfg.DrainDelay, "timeout", srv.cfg.DrainTimeout)
+	srv.api.Drain()
+	graceEnd := time.Now().Add(min(keepAliveGrace, srv.requestDrain()))
+	select {
+	case <-time.After(srv.cfg.DrainDelay):
+	case err := <-srv.failed:
+		return srv.storageFailed(err)
+	}
+	began := time.Now()
+	srv.transferLeadership()
+	areFinished := srv.finishAttempts()
+	time.Sleep(time.Until(graceEnd))
+	if err := srv.storageFailureOr(nil); err != nil {
+		return err
+	}
+	srv.finishRequests(served)
+	srv.drained = time.Since(began)
+	if !areFinished { // one that still connects cannot be interrupted, and nothing is accepted while Close waits
+		srv.drained = srv.cfg.DrainTimeout
+	}
+	return nil
+}
+
+// finishAttempts stops the start of attempts, and reports whether the running ones have ended in time.
+// Sends are still accepted.
+func (srv *Server) finishAttempts() bool {
+	ctx, cancel := context.WithTimeout(context.Background(), max(srv.cfg.DrainTimeout-srv.requestDrain()-srv.transferBudget(), minDrain))
+	defer cancel()
+	srv.log.Info("waiting for the running attempts")
+	return srv.engine.Quiesce(ctx) == nil // closing the engine logs the attempts that remain
+}
+
+// finishRequests closes the listeners, and waits for the open requests.
+func (srv *Server) finishRequests(served <-chan error) {
+	ctx, cancel := context.WithTimeout(context.Background(), srv.requestDrain())
+	defer cancel()
+	if err := srv.api.Shutdown(ctx); err != nil {
+		// Those clients get no response and will retry. Accepted sends are already durable.
+		srv.log.Warn("some requests did not finish before shutdown: consider a longer --drain-timeout", "error", err)
+	}
+	for range srv.listeners.all() {
+		<-served
+	}
+}
+
+// requestDrain returns the share of --drain-timeout for API requests. Attempts get the larger
+// share, because they wait for a remote server and a request only for a sync.
+func (srv *Server) requestDrain() time.Duration { return srv.cfg.DrainTimeout / 4 }
