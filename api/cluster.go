@@ -95,6 +95,8 @@ type ClusterStatus struct {
 	SnapshotIndex uint64    // earlier entries may have been deleted; 0 without a snapshot
 	SnapshotAt    time.Time // zero without a snapshot
 	Members       []Member  // sorted by id
+
+	BrokenLinks [][2]string // the first node of a pair has reported that it cannot connect to the second
 }
 
 // A Member describes one node in a ClusterStatus.

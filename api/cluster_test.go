@@ -188,7 +188,7 @@ func TestClusterStatus(t *testing.T) {
 	s := startNode(t, leading())
 	s.do("GET", "/v1/cluster", adminToken, "").wantBody(`{"node_id":"n1","role":"leader","term":3,"leader_id":"n1",` +
 		`"commit_index":100,"applied_index":100,"lag_entries":0,"leader_contact_ms":0,"cluster_id":"8f0c","version":"",` +
-		`"last_index":101,"snapshot_index":50,"snapshot_at":"TIME","nodes":\[` +
+		`"last_index":101,"snapshot_index":50,"snapshot_at":"TIME","failure_tolerance":0,"nodes":\[` +
 		`{"node_id":"n1","address":"127.0.0.1:7401","api_url":"http://127.0.0.1:8081","version":"1","zone_rules":null,"voter":true,"reachable":true,"contact_ms":0,"lag_entries":0,"lag_bytes":0},` +
 		`{"node_id":"n2","address":"127.0.0.1:7402","api_url":null,"version":null,"zone_rules":null,"voter":true,"reachable":false,"contact_ms":3000,"lag_entries":70000,"lag_bytes":9000000},` +
 		`{"node_id":"n3","address":"127.0.0.1:7403","api_url":null,"version":null,"zone_rules":null,"voter":false,"reachable":null,"contact_ms":null,"lag_entries":null,"lag_bytes":null}\]}`)
@@ -196,6 +196,25 @@ func TestClusterStatus(t *testing.T) {
 		t.Error("a forced removal is refused")
 	}
 	s.do("GET", "/v1/cluster", "", "").refused(401)
+}
+
+func TestFailureToleranceCountsVotersThatReachEachOther(t *testing.T) {
+	for _, c := range []struct {
+		nodes  string // v is a voter, d one that is down, and l a learner
+		broken [][2]string
+		want   int
+	}{
+		{"v", nil, 0}, {"vv", nil, 0}, {"vvv", nil, 1}, {"vvl", nil, 0}, {"vvd", nil, 0}, {"vvvvv", nil, 2}, {"vvvvd", [][2]string{{"1", "4"}}, 1},
+		{"vvv", [][2]string{{"2", "1"}}, 0}, {"vvv", [][2]string{{"1", "2"}}, 0}, {"vvvl", [][2]string{{"3", "1"}}, 1},
+	} {
+		st := ClusterStatus{Standing: Standing{Node: "0"}, BrokenLinks: c.broken}
+		for i, kind := range c.nodes {
+			st.Members = append(st.Members, Member{ID: fmt.Sprint(i), Voter: kind != 'l', Reachable: kind != 'd'})
+		}
+		if got := st.failureTolerance(); got != c.want {
+			t.Errorf("%+v: %d", c, got)
+		}
+	}
 }
 
 func (a *response) want2xx() bool { return a.status/100 == 2 }

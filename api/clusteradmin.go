@@ -125,6 +125,8 @@ type clusterJSON struct {
 	SnapshotIndex uint64 `json:"snapshot_index" schema:"minimum: 0"`
 	// When that snapshot was taken
 	SnapshotAt *time.Time `json:"snapshot_at"`
+	// How many nodes may fail now without stopping the cluster. Only the leader knows it; null on other nodes.
+	Tolerance *int `json:"failure_tolerance" schema:"minimum: 0, maximum: 64, optional: true"`
 	// The members, sorted by id
 	Nodes []memberJSON `json:"nodes" schema:"maxItems: 64"`
 }
@@ -139,6 +141,7 @@ func (s *Server) showCluster() any {
 	return clusterJSON{
 		standingJSON: showStanding(st.Standing), ID: st.ClusterID, Version: s.o.Version, Last: st.Last,
 		SnapshotIndex: st.SnapshotIndex, SnapshotAt: jsonenc.TimeOrNull(st.SnapshotAt), Nodes: jsonenc.Each(st.Members, showMember),
+		Tolerance: jsonenc.If(st.Role == RoleLeader, st.failureTolerance()),
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -52,6 +53,7 @@ func (s *Server) reportNodes(survey *condition.Survey) error {
 		asking.Go(func() { found[i] = s.conditionsOfNode(&m, newestRules) })
 	}
 	asking.Wait()
+	reportWeaknesses(survey, &st)
 	isAdded := make(map[string]bool) // several nodes may report the same trouble of the leader
 	for _, c := range slices.Concat(found...) {
 		if !isAdded[c.ID()] {
@@ -72,7 +74,7 @@ func (s *Server) conditionsOfNode(m *Member, newestRules string) (list []conditi
 	if m.ID != s.o.NodeID && m.Known {
 		var err error
 		if m.Reachable {
-			list, err = s.askConditions(m.ID)
+			list, err = s.askConditions(m)
 		}
 		switch {
 		case !m.Reachable || err != nil:
@@ -91,15 +93,20 @@ func (s *Server) conditionsOfNode(m *Member, newestRules string) (list []conditi
 	return list
 }
 
-// askConditions returns the local conditions of another node. A node of release 0.3.0 has none.
-func (s *Server) askConditions(node string) (list []condition.Condition, err error) {
+// askConditions returns the local conditions of another node. A node of release 0.3.0 has none. One of
+// this release gets the leader's settings to compare; another may have other defaults.
+func (s *Server) askConditions(node *Member) (list []condition.Condition, err error) {
 	ctx, cancel := context.WithTimeout(context.Background(), conditionsTimeout)
 	defer cancel()
 	path := conditionsPath
 	if s.showBackups() == nil {
 		path += "?" + noTargetArg
 	}
-	status, body, err := s.askPeer(ctx, node, fasthttp.MethodGet, path, nil)
+	var settings []byte
+	if s.o.SharedSettings != nil && node.Version == s.o.Version {
+		settings, _ = json.Marshal(s.o.SharedSettings()) // strings
+	}
+	status, body, err := s.askPeer(ctx, node.ID, fasthttp.MethodPost, path, settings)
 	if err != nil || status != fasthttp.StatusOK {
 		return nil, err
 	}
@@ -123,5 +130,27 @@ func (s *Server) serveConditions(ctx *fasthttp.RequestCtx) {
 			Advice: "Restart the leader with the --backup-to of the other nodes.",
 		})
 	}
+	if flags := s.differingFlags(ctx.PostBody()); len(flags) > 0 {
+		list = append(list, condition.Condition{
+			Kind: condition.NodeDiffers, Subject: condition.Subject{Type: condition.OfNode, ID: s.o.NodeID}, Count: int64(len(flags)),
+			Cause:  "Node " + s.o.NodeID + " and the leader differ in " + strings.Join(flags, ", ") + ", so an election would change what the cluster does.",
+			Advice: "Give all nodes the same settings, and restart them one at a time.",
+		})
+	}
 	_ = json.NewEncoder(ctx).Encode(list) // plain values, into memory
+}
+
+// differingFlags compares this node's shared settings with the leader's, which are JSON or absent.
+func (s *Server) differingFlags(ofLeader []byte) (flags []string) {
+	var theirs map[string]string
+	if s.o.SharedSettings == nil || json.Unmarshal(ofLeader, &theirs) != nil {
+		return nil
+	}
+	for name, own := range s.o.SharedSettings() {
+		if value, isKnown := theirs[name]; isKnown && value != own {
+			flags = append(flags, "--"+name)
+		}
+	}
+	slices.Sort(flags)
+	return flags
 }

@@ -106,19 +106,35 @@ func (c reachedCluster) Status() ClusterStatus {
 
 func TestLeaderListsTheConditionsOfOtherNodes(t *testing.T) {
 	t.Parallel()
-	must.Equal(t, "a silent node", startNode(t, leading()).kindsAt("/v1/conditions", adminToken), "error node_unreachable")
+	must.Equal(t, "a silent node", startNode(t, leading()).kindsAt("/v1/conditions", adminToken), "error node_unreachable two_voters")
 
 	other := startServer(t, Options{Cluster: following("n1"), NodeID: "n2"}, func(o *engine.Options) { o.MaxDataBytes = 1 })
 	c := leading()
 	c.reply, c.otherVersion = servePeers(t, other).reply, "0.3.0"
 	s := startServer(t, Options{Cluster: reachedCluster{c}, NodeID: "n1"}, nil)
 	eventually(t, "the conditions", func() bool {
-		return s.kindsAt("/v1/conditions", adminToken) == "error storage_full node_behind node_differs"
+		return s.kindsAt("/v1/conditions", adminToken) == "error storage_full node_behind node_differs two_voters"
 	})
 	eventually(t, "the list names the node", func() bool { // it has only conditionsTimeout to respond
 		body := s.do("GET", "/v1/conditions", adminToken, "").body
 		return strings.Contains(body, `"node":"n2"`) && strings.Contains(body, "Node n2: The data is at")
 	})
+}
+
+func TestFullFollowerDoesNotSayThatSendsAreRefused(t *testing.T) {
+	t.Parallel()
+	s := startServer(t, Options{Cluster: following("n2"), NodeID: "n1"}, func(o *engine.Options) { o.Replica, o.FS = neverLeads{}, fullDisk{o.FS} })
+	eventually(t, "the condition", func() bool {
+		list := private.Of(s.engine).Conditions.Local()
+		full := list.Of(condition.StorageFull)
+		return len(full) == 1 && strings.HasSuffix(full[0].Cause, "so this follower could not take over from the leader.")
+	})
+}
+
+type fullDisk struct{ vfs.FS }
+
+func (fullDisk) GetDiskUsage(string) (vfs.DiskUsage, error) {
+	return vfs.DiskUsage{TotalBytes: 1 << 30, UsedBytes: 1<<30 - 1<<20, AvailBytes: 1 << 20}, nil
 }
 
 func TestInboxAtTheDataLimitReportsALoss(t *testing.T) {

@@ -93,6 +93,10 @@ type Options struct {
 	ProxyTimeout   time.Duration // time for the leader to respond to a forwarded request; 30 s
 	ReadyLag       uint64        // entries that a ready node may be behind; 1000
 
+	// SharedSettings, if set, returns the settings that all nodes should agree on, by the names of their flags.
+	// They are sent to the other nodes, so a secret must be hashed.
+	SharedSettings func() map[string]string
+
 	// Backups, if set, returns the member backups of the operator's GET /v1/stats, or nil.
 	Backups func() any
 

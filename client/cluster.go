@@ -23,6 +23,9 @@ type ClusterStatus struct {
 	SnapshotIndex   uint64        `json:"snapshot_index"`    // 0: there is none
 	SnapshotAt      *time.Time    `json:"snapshot_at"`       // nil: there is none
 	Nodes           []ClusterNode `json:"nodes"`             // sorted by id
+
+	// FailureTolerance is how many nodes may fail now. It is nil unless the leader has responded.
+	FailureTolerance *int `json:"failure_tolerance"`
 }
 
 // A ClusterNode is a member of a cluster. Only the leader knows its replication progress; other

@@ -78,15 +78,18 @@ func (e *Engine) reportNode(s *condition.Survey) error {
 			Cause: "Deliveries wait: " + o.Detail + ".", Command: condition.Command("top"), Code: string(o.Cause), Detail: o.Detail,
 		})
 	}
-	purge := condition.Command("dead-letters purge --help")
+	purge, effect := condition.Command("dead-letters purge --help"), "sends are refused"
+	if !e.core.IsLeader() {
+		effect = "this follower could not take over from the leader"
+	}
 	switch d, err := e.DiskUsage(); {
 	case errors.Is(err, ErrClosed):
 	case err != nil:
 		return err
 	case e.space.IsShort():
-		add(condition.StorageFull, 1, purge, "The disk is full, so sends are refused.")
+		add(condition.StorageFull, 1, purge, "The disk is full, so %s.", effect)
 	case d.Full:
-		add(condition.StorageFull, 1, purge, "The data is at the server's limit, so sends are refused.")
+		add(condition.StorageFull, 1, purge, "The data is at the server's limit, so %s.", effect)
 	case d.TotalBytes > 0 && float64(d.TotalBytes-d.FreeBytes) > maxStorageShare*float64(d.TotalBytes):
 		add(condition.StorageLow, 1, purge, "The disk has only %s free of %s.", phrase.Bytes(d.FreeBytes), phrase.Bytes(d.TotalBytes))
 	case d.LimitBytes > 0 && float64(d.DataBytes) > maxStorageShare*float64(d.LimitBytes):

@@ -28,6 +28,7 @@ type Transport struct {
 	pool       *pool
 	balancers  balancers
 	signers    *signers
+	wayOut     wayOut
 
 	raceWindow, listenAfter, stallTime time.Duration // tests change them
 
@@ -113,6 +114,7 @@ func (t *Transport) Close() {
 func (t *Transport) Do(req *Request, res *Result) {
 	*res = Result{Started: time.Now()}
 	f := t.attempt(req, res)
+	t.wayOut.note(req.Host, f, res)
 	if f == nil {
 		return
 	}

@@ -26,6 +26,7 @@ import (
 // A shop is a server with one customer, behind a proxy that records the requests.
 type shop struct {
 	t                                          *testing.T
+	server                                     *live.Server
 	account, app, endpoint, message, targetURL string
 
 	mu       sync.Mutex
@@ -46,7 +47,7 @@ func openShop(t *testing.T) *shop {
 	ignoreDisk(server)
 	address, err := url.Parse(server.URL)
 	must.NoError(t, err)
-	s := &shop{t: t, targetURL: cmdtest.RefusingURL() + "hook"}
+	s := &shop{t: t, server: server, targetURL: cmdtest.RefusingURL() + "hook"}
 	forward, connections := httputil.NewSingleHostReverseProxy(address), &http.Transport{}
 	forward.Transport = connections
 	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -19,6 +19,7 @@ import (
 	"github.com/harepost/harepost/test/cmdtest"
 	"github.com/harepost/harepost/test/live"
 	"github.com/harepost/harepost/test/must"
+	"github.com/harepost/harepost/test/svixuser"
 )
 
 // A twin is a shop with a second server, which has an account "live" of its own.
@@ -120,6 +121,26 @@ func TestSyncCopiesSettingsAfterShowingThem(t *testing.T) {
 	w.run("event-types update sold --description Gone --account-id live", exit.OK)
 	w.sync("--yes", exit.OK, `description "Sold" -> "Gone"`, "Made 2 of 2")
 	w.run("secret show --account-id live"+w.there, exit.OK, w.second.Secret)
+}
+
+func TestSyncCopiesOperationalEndpoints(t *testing.T) {
+	w := openTwin(t)
+	const path = "/operational-webhook/endpoint"
+	at := func(url, key string) svixuser.Resource {
+		return svixuser.APIAt(t, strings.TrimPrefix(url, "http://"), key)
+	}
+	first, second := at(w.server.URL, w.server.APIKey), at(w.second.URL, w.second.APIKey)
+	first.Post(path, `{"url":"http://127.0.0.1:9999/hunter2","uid":"ops","filterTypes":["endpoint.disabled"]}`).Is(201)
+	first.Put(path+"/ops/headers", `{"headers":{"X-Team":"ops"}}`).Is(204)
+	w.sync("--yes", exit.OK, "operational webhook to 127.0.0.1:9999")
+	first.Post(path+"/ops/secret/rotate", `{}`).Is(204)
+	first.Put(path+"/ops", `{"url":"http://127.0.0.1:9999/hunter2","uid":"ops","description":"Pager"}`).Is(200)
+	w.sync("--yes", exit.OK, "secret differs", `description "" -> "Pager"`)
+	w.sync("--to-url "+w.url, exit.OK, "has the settings of", "only the last --to-url")
+	second.Read(path+"/ops/secret").Has(`{"key":%q}`, first.Read(path+"/ops/secret").Text("key"))
+	second.Read(path + "/ops/headers").Has(`{"headers":{"X-Team":"ops"}}`)
+	first.Put(path+"/ops/headers", `{"headers":{"Authorization":"hunter2"}}`).Is(204)
+	w.sync("--yes", exit.Failed, "manual", "the API hides some of its headers")
 }
 
 func TestSyncKeepsWhatOnlyTheSecondServerHas(t *testing.T) {

@@ -15,7 +15,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: >-
-            Sends are refused for lack of space: the disk of {{ $labels.instance }} is full, or its data is at --max-data-bytes
+            The disk of {{ $labels.instance }} is full, or its data is at --max-data-bytes; unless it is a follower, sends are refused
           runbook_url: https://github.com/harepost/harepost/blob/main/docs/alerts.md#hareposttakesnosends
       - alert: HarepostDataNearLimit
         expr: harepost_conditions{kind="storage_low"} > 0
@@ -50,7 +50,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: >-
-            Deliveries wait for the server's {{ or $labels.cause "proxy, resolver or sockets" }}, without using attempts
+            Deliveries are held up by the server's own {{ or $labels.cause "network, proxy, resolver or sockets" }}
           runbook_url: https://github.com/harepost/harepost/blob/main/docs/alerts.md#harepostoutage
       - alert: HarepostCertificateExpires
         # The kind counts two certificates. The cluster's has the next alert.

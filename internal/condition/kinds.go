@@ -87,12 +87,22 @@ var (
 		"Start the server with another --events-url. Until then, operator events are only in its log."})
 	ServerCertificate = declare(Kind{"server_certificate_expiring", Warning, OperatorOnly, true, "expiry", "Server certificate expires",
 		"Renew the certificate, and reload the server."})
+	ServerCertificateExpired = declare(Kind{"server_certificate_expired", Error, OperatorOnly, true, "expiry", "Server certificate expired",
+		"Renew the certificate, and reload the server. Until then, new connections fail."})
+	LeadershipGivenUp = declare(Kind{"leadership_given_up", Warning, OperatorOnly, true, "cluster", "Leadership given up",
+		"Repair the node's way to the receivers before it leads again. This warning ends after an hour, or when the node restarts."})
+	BootstrapFlagLeft = declare(Kind{"bootstrap_flag_left", Warning, OperatorOnly, true, "cluster", "Node could found a cluster",
+		"Restart the node without --bootstrap-expect, and with the other nodes in --join."})
 )
 
 // The conditions of the whole server.
 var (
 	NodeUnreachable = declare(Kind{"node_unreachable", Error, OperatorOnly, false, "cluster", "Node unreachable",
-		"Start the node, or remove it from the cluster."})
+		"Start the node, or replace it with a new one."})
+	NodeLinkBroken = declare(Kind{"node_link_broken", Warning, OperatorOnly, false, "cluster", "Nodes cannot connect",
+		"Let every node connect to the cluster port of every other: check the firewall, DNS and the first node's log."})
+	TwoVoters = declare(Kind{"two_voters", Warning, OperatorOnly, false, "cluster", "Only two voters",
+		"Add a third node."})
 	NodeBehind = declare(Kind{"node_behind", Warning, OperatorOnly, false, "cluster", "Node behind",
 		"If the node does not catch up, check its disk and its network."})
 	NodeDiffers = declare(Kind{"node_differs", Warning, OperatorOnly, false, "cluster", "Nodes differ",

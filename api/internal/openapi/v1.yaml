@@ -1375,7 +1375,7 @@ components:
     ClusterStatus:
       x-go: api.clusterJSON
       description: The status of a cluster, as one node sees it.
-      examples: [{node_id: n1, role: leader, term: 3, leader_id: n1, commit_index: 5120, applied_index: 5120, lag_entries: 0, leader_contact_ms: 0, cluster_id: '8f0c2b7a4d5e6f708192a3b4c5d6e7f8', version: '1.0.0', last_index: 5120, snapshot_index: 4096, snapshot_at: '2026-06-10T14:22:10Z', nodes: [{node_id: n2, address: '10.0.0.2:7400', api_url: http://10.0.0.2:8080, version: '1.0.0', zone_rules: '2026f', voter: true, reachable: true, contact_ms: 12, lag_entries: 0, lag_bytes: 0}]}]
+      examples: [{node_id: n1, role: leader, term: 3, leader_id: n1, commit_index: 5120, applied_index: 5120, lag_entries: 0, leader_contact_ms: 0, cluster_id: '8f0c2b7a4d5e6f708192a3b4c5d6e7f8', version: '1.0.0', last_index: 5120, snapshot_index: 4096, snapshot_at: '2026-06-10T14:22:10Z', failure_tolerance: 1, nodes: [{node_id: n2, address: '10.0.0.2:7400', api_url: http://10.0.0.2:8080, version: '1.0.0', zone_rules: '2026f', voter: true, reachable: true, contact_ms: 12, lag_entries: 0, lag_bytes: 0}]}]
     ClusterSnapshot:
       x-go: api.snapshotJSON
       description: A snapshot. The node's state no longer needs the log up to its index.

@@ -7,7 +7,9 @@ package svix
 
 import (
 	"bytes"
+	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/valyala/fasthttp"
 
@@ -265,15 +267,24 @@ func (a *API) handle(c *rest.Call, h rest.Handler) error {
 
 // callHandler finds the application of the path and calls h.
 func callHandler(c *rest.Call, h rest.Handler) error {
-	if c.App != nil || c.Route.Flags&rest.OwnLookup != 0 {
-		return h(c)
-	}
-	if ref := c.PathValue("app"); ref != "" {
+	if ref := c.PathValue("app"); ref != "" && c.App == nil && c.Route.Flags&rest.OwnLookup == 0 {
 		app, err := c.Engine.Catalog().App(c.Context, c.Account, ref)
 		if err != nil {
 			return err
 		}
 		c.App = &app
 	}
+	if c.App != nil && c.App.MovedTo != "" && actsOnEndpoint(c.Route) {
+		if c.ByCustomer() { // the other server's address may be internal
+			return fmt.Errorf("%w: ask the sender for a new link", fanout.ErrMoved)
+		}
+		c.Warn("the application has moved to another server, so this affects only the deliveries that are left here")
+	}
 	return h(c)
+}
+
+// actsOnEndpoint reports whether a route changes or tests an endpoint. Replays and polls have a narrower scope.
+func actsOnEndpoint(r *web.Route) bool {
+	isEndpoints := strings.Contains(r.Path, "/app/{app}/endpoint") || strings.Contains(r.Path, "/app/{app}/destination")
+	return isEndpoints && r.Method != fasthttp.MethodGet && r.Scope == web.Full && !strings.HasSuffix(r.Path, "/simulate")
 }

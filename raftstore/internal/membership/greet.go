@@ -286,9 +286,10 @@ func (m *Membership) stop(err error) {
 // round runs one iteration of the maintenance loop. An error means that the node must stop.
 func (m *Membership) round(ctx context.Context, all bool) error {
 	var fatal error
+	responded := map[string]bool{} // by node
 	for r := range m.sendHellos(ctx, m.dueAddresses(all)) {
 		if r.err == nil && !r.self && fatal == nil {
-			fatal = m.fatalRefusal(&r)
+			fatal, responded[r.response.Hello.NodeID] = m.fatalRefusal(&r), true
 		}
 	}
 	if fatal != nil {
@@ -306,6 +307,7 @@ func (m *Membership) round(ctx context.Context, all bool) error {
 		m.reconcileConfiguration(ctx, r, &c)
 	}
 	if all {
+		m.noteSilences(&c, responded)
 		if err := m.peers.save(); err != nil {
 			m.o.Logger.Warn("cannot save the peer records, retrying: check the disk", "error", err)
 		}

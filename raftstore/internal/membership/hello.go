@@ -51,6 +51,10 @@ type Hello struct {
 
 	Unfit string `json:"unfit,omitempty"` // why the node should not lead; empty if it may
 
+	// Unreached has the members that the node cannot connect to, each with the id of the incarnation that it
+	// knows. 0.5.0 does not send it.
+	Unreached map[string]string `json:"unreached,omitempty"`
+
 	Expect  int       `json:"expect,omitempty"`  // --bootstrap-expect of a node that waits for others
 	Promise *Proposal `json:"promise,omitempty"` // the proposal that the node has promised to join
 

@@ -191,7 +191,8 @@ type Membership struct {
 	raft        Consensus
 	fit         func() error // nil before Start
 	config      configuration
-	discovered  map[string]string // addresses learned from hellos, by node; at most maxPeers
+	discovered  map[string]string  // addresses learned from hellos, by node; at most maxPeers
+	silences    map[string]silence // by node; replaced, and never changed
 	stopped     bool
 
 	wake   chan struct{}   // wakes Form; capacity 1
@@ -320,7 +321,7 @@ func (m *Membership) hello() Hello {
 	}
 	m.mu.Lock()
 	last, r, fit := m.last, m.raft, m.fit
-	h.Trial = last != nil && !m.trialPassed
+	h.Trial, h.Unreached = last != nil && !m.trialPassed, m.unreachedLocked()
 	maps.Copy(h.Peers, m.discovered)
 	m.mu.Unlock()
 	if me.ClusterID == "" {

@@ -39,6 +39,8 @@ type peer struct {
 	last      uint64    // the last log index that it reported
 	heard     time.Time // time of its last hello or AppendEntries response
 	answered  time.Time // time of its last AppendEntries response
+
+	unreached map[string]string // see Hello.Unreached; replaced, and never changed
 }
 
 // peers holds the peer records, stored in DIR/cluster/peers.json. Losing the file only loses the
@@ -134,7 +136,7 @@ func (p *peers) trust(h *Hello, now time.Time) error {
 	}
 	k.Since, k.Incarnation, k.Life, k.Address, k.API = h.Since, incarnation.Incarnation, incarnation.ID, h.Address, h.API
 	k.admitted, k.version, k.protocol, k.unfit, k.heard = true, h.Version, h.commandVersion(), h.Unfit, now
-	k.zoneRules, k.last = h.ZoneRules, max(k.last, h.LastIndex)
+	k.zoneRules, k.unreached, k.last = h.ZoneRules, h.Unreached, max(k.last, h.LastIndex)
 	if fresh {
 		k.last = h.LastIndex
 	}

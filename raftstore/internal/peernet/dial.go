@@ -73,11 +73,11 @@ func (l *StreamLayer) dial(ctx context.Context, address string, kind byte) (*pee
 }
 
 func (l *StreamLayer) connect(ctx context.Context, address, want string, kind byte) (*peerConn, error) {
-	d := net.Dialer{KeepAliveConfig: keepAlive}
+	d := net.Dialer{KeepAliveConfig: keepAlive, Resolver: l.resolver}
 	if l.o.TLS == nil {
 		d.Control = loopbackOnly
 	}
-	c, err := d.DialContext(ctx, "tcp", address)
+	c, err := l.dialByName(ctx, &d, address)
 	if err != nil {
 		return nil, err
 	}
@@ -89,7 +89,32 @@ func (l *StreamLayer) connect(ctx context.Context, address, want string, kind by
 		}
 		return nil, err
 	}
+	l.resolved.Store(address, c.RemoteAddr().String())
 	return p, nil
+}
+
+// lookupTimeout is how long DNS may take for a peer whose IP address is known. An election waits for it.
+const lookupTimeout = 300 * time.Millisecond
+
+// dialByName connects to a peer's address, or to its last known IP address while DNS fails. If that is
+// outdated, and DNS is only slow, it waits for DNS after all.
+func (l *StreamLayer) dialByName(ctx context.Context, d *net.Dialer, address string) (net.Conn, error) {
+	if last, isKnown := l.resolved.Load(address); isKnown && !resolves(ctx, d.Resolver, address) {
+		ctx, cancel := context.WithTimeout(ctx, 2*lookupTimeout)
+		defer cancel()
+		if c, err := d.DialContext(ctx, "tcp", last.(string)); err == nil {
+			return c, nil
+		}
+	}
+	return d.DialContext(ctx, "tcp", address)
+}
+
+func resolves(ctx context.Context, r *net.Resolver, address string) bool {
+	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
+	defer cancel()
+	host, _, _ := net.SplitHostPort(address) // it has been dialed before
+	_, err := r.LookupHost(ctx, host)
+	return err == nil
 }
 
 // dialHandshake performs the client side of the handshake. It requires the node want, unless want

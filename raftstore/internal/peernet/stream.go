@@ -115,6 +115,9 @@ type StreamLayer struct {
 	raft chan net.Conn // written by handshakes, read by Accept
 	http *httpListener
 
+	resolver *net.Resolver // nil, which is the default, except in tests
+	resolved sync.Map      // from a peer's address to the IP address and port at which it last responded
+
 	mu       sync.Mutex
 	closed   bool
 	pending  []*handshake           // oldest first

@@ -109,6 +109,10 @@ func TestMoveKeepsSettingsAndSwitchesAfterTheDrain(t *testing.T) {
 	app.Keyed("first").Post("/msg", payment).Is(202).Has(`{"id":%q}`, first)
 	customer.Read("").Has(`{"movedTo":"another server"}`)
 	customer.Post("/endpoint/erp/send-test", `{"eventType":"paid"}`).Fails(400, "application_moved").Mentions("ask the sender")
+	customer.Patch("/endpoint/erp", `{"description":"lost"}`).Fails(400, "application_moved").Mentions("ask the sender")
+	customer.Post("/endpoint", `{"url":%q}`, plain.URL).Fails(400, "application_moved")
+	repaired := app.Patch("/endpoint/erp", `{"disabled":false}`).Is(200)
+	repaired.Require(strings.Contains(repaired.Header.Get("X-Harepost-Warning"), "has moved"), "want a warning")
 
 	// The plain endpoint has switched. The other two keep their messages.
 	second := next.acme().Create("/msg", 202, payment[1:len(payment)-1])

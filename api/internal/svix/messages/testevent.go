@@ -1,7 +1,6 @@
 package messages
 
 import (
-	"fmt"
 	"time"
 
 	"github.com/go-json-experiment/json/jsontext"
@@ -40,9 +39,6 @@ func (t *tester) send(c *rest.Call) error {
 	e, err := endpoints.Find(c)
 	if err != nil {
 		return err
-	}
-	if c.App.MovedTo != "" && c.ByCustomer() { // the engine's error names a server that may be internal
-		return fmt.Errorf("%w: ask the sender for a new link", fanout.ErrMoved)
 	}
 	if e.Disabled {
 		return rest.BadRequest("", "the endpoint is disabled: enable it to send a test event")

@@ -69,8 +69,15 @@ func (s *Scheduler) ReportConditions(survey *condition.Survey) error {
 		if len(p.otherStores) == 1 {
 			from = s.Target.Locate(p.otherStores[0])
 		}
-		add(condition.RestoreNeeded, "", time.Time{}, condition.Command("restore --replace", from, s.DataDir),
-			"The server has no accounts, but its backup target has the backups of other data. It may have started on an empty disk.")
+		c := condition.Condition{
+			Kind: condition.RestoreNeeded, Subject: condition.Subject{Type: condition.OfBackups}, Command: condition.Command("restore --replace", from, s.DataDir),
+			Cause: "The server has no accounts, but its backup target has the backups of other data. It may have started on an empty disk.",
+		}
+		if s.FoundsAlone {
+			c.Command, c.Advice = "", "If other nodes of its cluster still run, do not restore: stop this node, remove it there, empty its directory, "+
+				"and start it with --join and without --bootstrap-expect. Only if all nodes are lost, stop it and run: "+c.Command
+		}
+		survey.Add(c)
 	}
 	if p.otherActive != "" {
 		add(condition.TwoServersActive, "", time.Time{}, condition.Command("lineages list", target),

@@ -45,6 +45,7 @@ type Options struct {
 	LogInterval time.Duration // between two uploads of the log; 0 for none
 	IsEncrypted bool
 	DataDir     string // only for the conditions; may be empty
+	FoundsAlone bool   // the same: the server is a node that founds a cluster without its peers
 }
 
 const (

@@ -239,3 +239,16 @@ func TestIdleServerListsLessThanTwoThousandTimesADay(t *testing.T) {
 		must.Equal(t, "the server's heartbeats", len(beatsOf(beats, s.Current().ID)), 1)
 	})
 }
+
+func TestEmptyNodeThatFoundsAloneIsNotToldToRestore(t *testing.T) {
+	withThreeBackups(t, func(t *testing.T, old *server, dir string) {
+		old.stop()
+		s := startServer(t, dir, "b", "2027-03-03", func(s *server) {
+			s.isEmpty.Store(true)
+			s.options.FoundsAlone = true
+		})
+		s.passDays(1)
+		got := s.conditions()[0]
+		must.Equal(t, "the condition", []any{got.Kind, got.Command, strings.Contains(got.Advice, "do not restore")}, []any{condition.RestoreNeeded, "", true})
+	})
+}

@@ -42,6 +42,11 @@ func printCluster(sh *terminal.Shell, status client.ClusterStatus) {
 			terminal.Plain(terminal.Printable(n.Address)), terminal.Plain(textOr(n.APIURL, "-")), terminal.Plain(textOr(n.Version, "-")), terminal.Plain(textOr(n.ZoneRules, "-")))
 	}
 	t.Write(out, p, "")
+	if n := s.FailureTolerance; n != nil && *n == 0 {
+		fmt.Fprintln(out, "\n"+p.Red("No node may fail now.")+" The next failure can stop the cluster; `harepost status` shows any fault.")
+	} else if n != nil {
+		fmt.Fprintf(out, "\n%s may fail now.\n", terminal.Plural(*n, "node", "nodes"))
+	}
 	fmt.Fprintf(out, "\nreported by %s: %s, last index %s, committed %s, %s not applied yet, snapshot %s\n", terminal.Printable(s.NodeID), s.Role,
 		terminal.CountText(int64(s.LastIndex)), terminal.CountText(int64(s.CommitIndex)), entriesText(s.LagEntries), snapshotText(s))
 	if s.LeaderID != nil && *s.LeaderID != s.NodeID {

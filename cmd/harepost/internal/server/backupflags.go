@@ -13,15 +13,15 @@ import (
 )
 
 type backupFlags struct {
-	BackupTo        string `name:"backup-to" common:"" placeholder:"DIR|URL" help:"Make scheduled backups into this directory, or into s3://BUCKET/PREFIX with the credentials, region and endpoint of the AWS_ variables."`
-	BackupSchedule  string `name:"backup-schedule" default:"0 3 * * *" help:"Cron expression for the times of backups, in UTC unless it begins with CRON_TZ=ZONE."`
-	BackupKeepLast  int    `name:"backup-keep-last" default:"3" help:"Keep this many of the newest backups, at least 1."`
-	BackupKeepDays  int    `name:"backup-keep-days" default:"7" help:"Also keep the newest backup of each of this many days."`
-	BackupKeepWeeks int    `name:"backup-keep-weeks" default:"4" help:"Also keep the newest backup of each of this many weeks."`
+	BackupTo        string `name:"backup-to" nodes:"secret" common:"" placeholder:"DIR|URL" help:"Make scheduled backups into this directory, or into s3://BUCKET/PREFIX with the credentials, region and endpoint of the AWS_ variables."`
+	BackupSchedule  string `name:"backup-schedule" nodes:"same" default:"0 3 * * *" help:"Cron expression for the times of backups, in UTC unless it begins with CRON_TZ=ZONE."`
+	BackupKeepLast  int    `name:"backup-keep-last" nodes:"same" default:"3" help:"Keep this many of the newest backups, at least 1."`
+	BackupKeepDays  int    `name:"backup-keep-days" nodes:"same" default:"7" help:"Also keep the newest backup of each of this many days."`
+	BackupKeepWeeks int    `name:"backup-keep-weeks" nodes:"same" default:"4" help:"Also keep the newest backup of each of this many weeks."`
 
-	BackupLogInterval    time.Duration `name:"backup-log-interval" default:"5s" help:"How often the continuous backup writes new changes to --backup-to, from 1s to 1h. 0 turns it off."`
-	BackupKeepLogs       int           `name:"backup-keep-logs" default:"2" help:"Keep the continuous backup of this many of the newest scheduled backups, at least 1."`
-	BackupDeleteVersions bool          `name:"backup-delete-versions" help:"In a versioned bucket, also delete the versions of what the server deletes."`
+	BackupLogInterval    time.Duration `name:"backup-log-interval" nodes:"same" default:"5s" help:"How often the continuous backup writes new changes to --backup-to, from 1s to 1h. 0 turns it off."`
+	BackupKeepLogs       int           `name:"backup-keep-logs" nodes:"same" default:"2" help:"Keep the continuous backup of this many of the newest scheduled backups, at least 1."`
+	BackupDeleteVersions bool          `name:"backup-delete-versions" nodes:"same" help:"In a versioned bucket, also delete the versions of what the server deletes."`
 }
 
 // maxKeptBackups bounds each of the flags that keep backups.

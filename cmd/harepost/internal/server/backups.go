@@ -32,7 +32,7 @@ func (srv *Server) newBackups() *backups.Scheduler {
 	}
 	o.Source, o.Logger = backupSource{srv.engine, &srv.cfg, srv.memory.budget}, srv.log
 	o.Lineages, o.Feed = private.Of(srv.engine).Lineage, private.Of(srv.engine).Feed
-	o.IsEncrypted, o.DataDir = srv.cfg.keyring != nil, srv.cfg.DataDir
+	o.IsEncrypted, o.DataDir, o.FoundsAlone = srv.cfg.keyring != nil, srv.cfg.DataDir, srv.cfg.BootstrapExpect == 1
 	return backups.New(o)
 }
 

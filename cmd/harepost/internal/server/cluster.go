@@ -3,11 +3,9 @@ package server
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"net"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -17,6 +15,7 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/internal/audit"
+	"github.com/harepost/harepost/internal/condition"
 	"github.com/harepost/harepost/internal/private"
 	"github.com/harepost/harepost/raftstore"
 )
@@ -45,6 +44,9 @@ type clusterNode struct {
 	trail   audit.Trail                             // set before the membership starts
 
 	followedAt atomic.Pointer[time.Time] // when this node last heard from another leader; nil if never
+
+	leftOutage atomic.Pointer[condition.Condition]      // of its last transfer for an outage; nil if none
+	settings   atomic.Pointer[func() map[string]string] // see shareSettings
 }
 
 // start starts managing the membership. Call it once raft runs.
@@ -101,73 +103,6 @@ func (srv *Server) transferLeadership() {
 		return
 	}
 	srv.log.Info("leadership transferred to another node")
-}
-
-// Intervals of the node monitor. The delays keep leadership from circulating when the disks of
-// several nodes are full.
-const (
-	monitorInterval  = time.Second      // between checks
-	stepDownInterval = 30 * time.Second // between attempts to step down
-	minLeaderTime    = 3 * time.Second  // from an election to the first such attempt
-)
-
-// monitorNode starts a goroutine that warns of expiring certificates and makes an unfit leader
-// step down. A leader with a full disk would refuse sends that other nodes could accept. stop is
-// idempotent.
-func (srv *Server) monitorNode() (stop func()) {
-	if srv.cluster == nil {
-		return func() {}
-	}
-	ctx, cancel := context.WithCancel(context.Background())
-	var running sync.WaitGroup
-	running.Go(func() {
-		ticker := time.NewTicker(monitorInterval)
-		defer ticker.Stop()
-		var last, elected time.Time
-		var term uint64
-		for {
-			select {
-			case now := <-ticker.C:
-				if certs := srv.cluster.certs; certs != nil {
-					certs.WarnOfEnd()
-				}
-				if st := srv.cluster.adapter.Standing(); st.Leader != "" && st.Leader != st.Node {
-					srv.cluster.followedAt.Store(new(now.Add(-st.Contact)))
-				}
-				if r := srv.cluster.adapter.Reign(); r != term {
-					term, elected = r, now
-				}
-				if srv.unfitLeader() && now.Sub(last) >= stepDownInterval && now.Sub(elected) >= minLeaderTime {
-					srv.stepDown(ctx)
-					last = now
-				}
-			case <-ctx.Done():
-				return
-			}
-		}
-	})
-	return func() { cancel(); running.Wait() }
-}
-
-// unfitLeader reports whether this node is the leader and has a full disk or a damaged state file.
-func (srv *Server) unfitLeader() bool {
-	return srv.cluster.adapter.Reign() != 0 && (errors.Is(srv.engine.Ready(), engine.ErrOverloaded) || srv.engine.DamagedFiles() > 0)
-}
-
-// stepDown transfers leadership away from an unfit leader. Attempts in flight finish first; disk
-// space is reserved for their records.
-func (srv *Server) stepDown(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, transferTimeout)
-	defer cancel()
-	problem, remedy := "disk is full", "free some space"
-	if srv.engine.DamagedFiles() > 0 {
-		problem, remedy = "state is damaged", "remove the node, and let it join with an empty directory"
-	}
-	if err := srv.api.HandOver(ctx, ""); err != nil {
-		srv.log.Warn("this node's "+problem+", and leadership transfer failed: "+remedy, "error", err)
-		return
-	}
-	srv.log.Warn("leadership transferred because this node's " + problem + ": " + remedy)
 }
 
 // transferBudget returns the share of --drain-timeout reserved for transferring leadership.

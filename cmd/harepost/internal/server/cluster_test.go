@@ -36,7 +36,7 @@ func (l *fakeRaftLog) LeaderContext(ctx context.Context, _ raft.ServerID) (conte
 func newFakeCluster(role raft.RaftState, leader raft.ServerID) *clusterAdapter {
 	now := time.Now()
 	return &clusterAdapter{
-		id: "n1",
+		id: "n1", brokenLinks: func() [][2]string { return nil },
 		log: &fakeRaftLog{raftstore.Status{
 			Role: role, Term: 7, Leader: leader, LastIndex: 100, Committed: 98, Applied: 95, Contact: now.Add(-time.Minute),
 			Peers: []raftstore.PeerStatus{

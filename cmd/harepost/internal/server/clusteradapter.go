@@ -39,6 +39,7 @@ type clusterAdapter struct {
 	transfer   func(ctx context.Context, id string) error
 
 	transferable func(id string) error
+	brokenLinks  func() [][2]string
 }
 
 // Reign implements api.Cluster.
@@ -119,6 +120,7 @@ func (d *clusterAdapter) role(st *raftstore.Status) string {
 func (d *clusterAdapter) Status() api.ClusterStatus {
 	st := d.log.Status()
 	s := api.ClusterStatus{Standing: d.standing(&st), ClusterID: d.clusterID(), Last: st.LastIndex, SnapshotIndex: st.Snapshot.Index, SnapshotAt: st.Snapshot.Created}
+	s.BrokenLinks = d.brokenLinks()
 	for i := range st.Peers {
 		s.Members = append(s.Members, d.member(&st, &st.Peers[i]))
 	}

@@ -15,19 +15,19 @@ import (
 )
 
 type clusterFlags struct {
-	NodeID           string        `name:"node-id" placeholder:"ID" help:"Run as a cluster node with this id (a-z, 0-9 and -). The id is stored in the data directory and cannot change."`
-	ClusterAddr      string        `name:"cluster-addr" placeholder:"HOST:PORT" help:"Address to listen on for other nodes. Must be loopback unless --cluster-cert is set."`
-	ClusterAdvertise string        `name:"cluster-advertise" placeholder:"HOST:PORT" help:"Address at which other nodes reach this one; may be a host name. Default: --cluster-addr."`
-	BootstrapExpect  int           `name:"bootstrap-expect" default:"0" help:"Create a cluster once this many nodes have found each other through --join. Ignored if the cluster exists. 0 never creates one."`
-	Join             []string      `name:"join" sep:"," placeholder:"HOST:PORT" help:"Cluster addresses of other nodes; may include this node's own. If they already form a cluster, this node joins it."`
-	JoinToken        string        `name:"join-token" placeholder:"TOKEN" help:"Shared secret for joining the cluster. Without it, this node admits no new nodes. Prefer the environment variable or --join-token-file."`
-	JoinTokenFile    string        `name:"join-token-file" placeholder:"FILE" type:"path" help:"File that contains the join token."`
-	ClusterCert      string        `name:"cluster-cert" placeholder:"FILE" type:"path" help:"PEM file with this node's certificate (see: harepost cluster certs). Reloaded when it changes."`
-	ClusterKey       string        `name:"cluster-key" placeholder:"FILE" type:"path" help:"PEM file with this node's private key."`
-	ClusterCA        string        `name:"cluster-ca" placeholder:"FILE" type:"path" help:"PEM file with the CA that signs the nodes' certificates. The CA must sign nothing else."`
-	ElectionTimeout  time.Duration `name:"election-timeout" default:"1s" help:"Time without contact from the leader before an election starts. Use the same value on all nodes."`
-	EntryBytes       int           `name:"cluster-entry-bytes" default:"524288" help:"Target size of a replicated entry, 4096 to 4194304. Each entry costs one disk sync on every node."`
-	EntriesInFlight  int           `name:"cluster-entries-in-flight" default:"2" help:"Maximum entries being replicated concurrently, 1 to 64. Further writes are batched into the next entry."`
+	NodeID           string        `name:"node-id" nodes:"own" placeholder:"ID" help:"Run as a cluster node with this id (a-z, 0-9 and -). The id is stored in the data directory and cannot change."`
+	ClusterAddr      string        `name:"cluster-addr" nodes:"own" placeholder:"HOST:PORT" help:"Address to listen on for other nodes. Must be loopback unless --cluster-cert is set."`
+	ClusterAdvertise string        `name:"cluster-advertise" nodes:"own" placeholder:"HOST:PORT" help:"Address at which other nodes reach this one; may be a host name. Default: --cluster-addr."`
+	BootstrapExpect  int           `name:"bootstrap-expect" nodes:"own" default:"0" help:"Create a cluster once this many nodes have found each other through --join. Ignored if the cluster exists. 0 never creates one."`
+	Join             []string      `name:"join" nodes:"own" sep:"," placeholder:"HOST:PORT" help:"Cluster addresses of other nodes; may include this node's own. If they already form a cluster, this node joins it."`
+	JoinToken        string        `name:"join-token" nodes:"secret" placeholder:"TOKEN" help:"Shared secret for joining the cluster. Without it, this node admits no new nodes. Prefer the environment variable or --join-token-file."`
+	JoinTokenFile    string        `name:"join-token-file" nodes:"own" placeholder:"FILE" type:"path" help:"File that contains the join token."`
+	ClusterCert      string        `name:"cluster-cert" nodes:"own" placeholder:"FILE" type:"path" help:"PEM file with this node's certificate (see: harepost cluster certs). Reloaded when it changes."`
+	ClusterKey       string        `name:"cluster-key" nodes:"own" placeholder:"FILE" type:"path" help:"PEM file with this node's private key."`
+	ClusterCA        string        `name:"cluster-ca" nodes:"own" placeholder:"FILE" type:"path" help:"PEM file with the CA that signs the nodes' certificates. The CA must sign nothing else."`
+	ElectionTimeout  time.Duration `name:"election-timeout" nodes:"same" default:"1s" help:"Time without contact from the leader before an election starts. Use the same value on all nodes."`
+	EntryBytes       int           `name:"cluster-entry-bytes" nodes:"own" default:"524288" help:"Target size of a replicated entry, 4096 to 4194304. Each entry costs one disk sync on every node."`
+	EntriesInFlight  int           `name:"cluster-entries-in-flight" nodes:"own" default:"2" help:"Maximum entries being replicated concurrently, 1 to 64. Further writes are batched into the next entry."`
 }
 
 // clustered reports whether the server is a node of a cluster.

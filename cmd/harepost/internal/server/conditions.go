@@ -17,6 +17,7 @@ const certificateNotice = 14 * 24 * time.Hour
 func (srv *Server) registerReporters() {
 	board := private.Of(srv.engine).Conditions
 	board.Register("memory and certificates", condition.Node, srv.reportProcess)
+	board.Register("network and cluster", condition.Node, srv.reportNetwork)
 	if srv.backups != nil {
 		board.Register("backups", condition.Server, srv.backups.ReportConditions)
 		board.Register("backup target", condition.Node, srv.backups.ReportTarget)
@@ -39,10 +40,14 @@ func (srv *Server) reportProcess(s *condition.Survey) error {
 		})
 	}
 	checkCertificate := func(use string, end time.Time) {
-		if since := end.Add(-certificateNotice); since.Before(s.Now) {
+		kind, since, verb := condition.ServerCertificate, end.Add(-certificateNotice), "is valid until"
+		if end.Before(s.Now) {
+			kind, since, verb = condition.ServerCertificateExpired, end, "has expired at"
+		}
+		if since.Before(s.Now) {
 			s.Add(condition.Condition{
-				Kind: condition.ServerCertificate, Subject: condition.Subject{Type: condition.OfServer, ID: use}, Since: since, ExpiresAt: end,
-				Cause: fmt.Sprintf("The certificate of the %s is valid until %s.", use, end.UTC().Format(time.RFC3339)),
+				Kind: kind, Subject: condition.Subject{Type: condition.OfServer, ID: use}, Since: since, ExpiresAt: end,
+				Cause: fmt.Sprintf("The certificate of the %s %s %s.", use, verb, end.UTC().Format(time.RFC3339)),
 			})
 		}
 	}
@@ -51,6 +56,32 @@ func (srv *Server) reportProcess(s *condition.Survey) error {
 	}
 	if srv.cluster != nil && srv.cluster.certs != nil {
 		checkCertificate("cluster", srv.cluster.certs.NotAfter())
+	}
+	return nil
+}
+
+// reportNetwork reports a lost way to the receivers, and this node's part in the cluster's trouble.
+func (srv *Server) reportNetwork(s *condition.Survey) error {
+	c := srv.cluster
+	if since := srv.transport.CutOffSince(); !since.IsZero() && (c == nil || c.adapter.Reign() != 0) {
+		const cause, detail = "network", "several receivers that had just worked cannot be reached, and no other in their network responds"
+		s.Add(condition.Condition{
+			Kind: condition.Outage, Subject: condition.Subject{Type: condition.OfServer, ID: cause}, Since: since, Code: cause, Detail: detail,
+			Cause: "Deliveries fail: " + detail + ".", Command: condition.Command("top"),
+			Advice: "Check the server's route, gateway and firewall. These failures count as attempts, so look for dead letters afterwards.",
+		})
+	}
+	if c == nil {
+		return nil
+	}
+	if left := c.leftOutage.Load(); left != nil && s.Now.Sub(left.Since) < outageTransferNotice {
+		s.Add(*left)
+	}
+	if srv.cfg.BootstrapExpect == 1 && len(c.members.Members()) > 1 {
+		s.Add(condition.Condition{
+			Kind: condition.BootstrapFlagLeft, Subject: condition.Subject{Type: condition.OfServer},
+			Cause: "It still has --bootstrap-expect 1, so it would found a second, empty cluster if it lost its disk.",
+		})
 	}
 	return nil
 }

@@ -10,10 +10,10 @@ import (
 )
 
 type consoleFlags struct {
-	PublicURL            string   `name:"public-url" common:"" placeholder:"URL" help:"Where browsers reach this server, such as https://example.com/hooks, for the portal's links, and links to the console in alerts. Default: from the forwarded headers of each request."`
-	NoConsole            bool     `name:"no-console" help:"Turn off the web console, its sign-in, and the admin token's access to the deliveries, keys and secrets of accounts. The portal stays on."`
-	PortalLogo           string   `name:"portal-logo" placeholder:"FILE" type:"path" help:"Logo of the customers' portal: PNG, JPEG, GIF, WebP or SVG, at most 200 KiB."`
-	PortalFrameAncestors []string `name:"portal-frame-ancestors" sep:"," placeholder:"ORIGIN" help:"Sites that may embed the portal in a frame, such as https://app.example.com. Default: none."`
+	PublicURL            string   `name:"public-url" nodes:"same" common:"" placeholder:"URL" help:"Where browsers reach this server, such as https://example.com/hooks, for the portal's links, and links to the console in alerts. Default: from the forwarded headers of each request."`
+	NoConsole            bool     `name:"no-console" nodes:"same" help:"Turn off the web console, its sign-in, and the admin token's access to the deliveries, keys and secrets of accounts. The portal stays on."`
+	PortalLogo           string   `name:"portal-logo" nodes:"given" placeholder:"FILE" type:"path" help:"Logo of the customers' portal: PNG, JPEG, GIF, WebP or SVG, at most 200 KiB."`
+	PortalFrameAncestors []string `name:"portal-frame-ancestors" nodes:"same" sep:"," placeholder:"ORIGIN" help:"Sites that may embed the portal in a frame, such as https://app.example.com. Default: none."`
 }
 
 // consoleOptions validates and converts the flags for the API.

@@ -10,9 +10,9 @@ import (
 const maxInboxBytes = 25 << 20
 
 type inboxFlags struct {
-	InboxURL      string `name:"inbox-url" placeholder:"URL" help:"Where providers reach the inboxes, such as https://in.example.com. Default: --public-url."`
-	InboxListen   string `name:"inbox-listen" placeholder:"HOST:PORT" help:"A second address, which serves only the inboxes and /readyz, so that nothing else faces the internet. It uses --tls-cert too."`
-	MaxInboxBytes int    `name:"max-inbox-bytes" default:"4194304" help:"Maximum size of a body that an inbox receives, up to 25MiB, which GitHub may send. Larger requests get 413."`
+	InboxURL      string `name:"inbox-url" nodes:"same" placeholder:"URL" help:"Where providers reach the inboxes, such as https://in.example.com. Default: --public-url."`
+	InboxListen   string `name:"inbox-listen" nodes:"own" placeholder:"HOST:PORT" help:"A second address, which serves only the inboxes and /readyz, so that nothing else faces the internet. It uses --tls-cert too."`
+	MaxInboxBytes int    `name:"max-inbox-bytes" nodes:"same" default:"4194304" help:"Maximum size of a body that an inbox receives, up to 25MiB, which GitHub may send. Larger requests get 413."`
 }
 
 func (f *inboxFlags) checkInboxes() error {

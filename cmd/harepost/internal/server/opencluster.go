@@ -185,6 +185,7 @@ func (c *clusterNode) newAdapter(nodeID string) *clusterAdapter {
 		transfer: c.members.Transfer,
 
 		transferable: c.members.Transferable,
+		brokenLinks:  c.members.BrokenLinks,
 	}
 }
 

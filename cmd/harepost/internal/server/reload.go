@@ -17,13 +17,13 @@ type reloader struct {
 	*Server
 
 	// The current values.
-	adminToken, eventSecret string
-	roots                   *x509.CertPool
+	adminToken, eventSecret, joinToken string
+	roots                              *x509.CertPool
 }
 
 // reloadOn reloads for each request, until stop is called.
 func (srv *Server) reloadOn(requests <-chan os.Signal) (stop func()) {
-	r := &reloader{Server: srv, adminToken: srv.cfg.AdminToken, eventSecret: srv.cfg.events.Secret, roots: srv.cfg.rootCAs}
+	r := &reloader{Server: srv, adminToken: srv.cfg.AdminToken, eventSecret: srv.cfg.events.Secret, joinToken: srv.cfg.joinToken, roots: srv.cfg.rootCAs}
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
 	running.Go(func() {
@@ -68,6 +68,9 @@ func (r *reloader) reload(ctx context.Context) {
 	if err := r.engine.SetOperatorSecrets(ctx, r.adminToken, r.eventSecret); err != nil {
 		r.log.Error("the operator's account may still have its old keys and secret: reload again", "error", err)
 	}
+	cfg := r.cfg
+	cfg.AdminToken, cfg.events.Secret, cfg.joinToken = r.adminToken, r.eventSecret, r.joinToken
+	r.shareSettings(cfg)
 	r.log.Info("reload finished")
 }
 
@@ -100,6 +103,7 @@ func (r *reloader) loadEventSecret() error {
 func (r *reloader) loadJoinToken() error {
 	token, err := r.cfg.clusterFlags.joinToken()
 	if err == nil {
+		r.joinToken = token
 		r.cluster.members.SetToken(token)
 	}
 	return err

@@ -106,6 +106,7 @@ func Open(ctx context.Context, cfg Config) (_ *Server, err error) {
 	srv.traces.MuteWhile(func() bool { return srv.lineage().Mode != lineage.Active })
 	srv.backups = srv.newBackups()
 	srv.registerReporters()
+	srv.shareSettings(cfg)
 	if srv.api, err = api.New(srv.engine, srv.apiOptions()); err != nil {
 		return nil, err
 	}
@@ -235,6 +236,7 @@ func (srv *Server) apiOptions() api.Options {
 	return api.Options{
 		Cluster:             cluster,
 		NodeID:              srv.cfg.NodeID,
+		SharedSettings:      func() map[string]string { return (*srv.cluster.settings.Load())() }, // called only in a cluster
 		AdminToken:          srv.cfg.AdminToken,
 		Version:             version.Read().Version,
 		Revision:            version.Read().Revision,

@@ -14,19 +14,19 @@ import (
 )
 
 type svixFlags struct {
-	SvixJWTSecret     string        `name:"svix-jwt-secret" placeholder:"SECRET" help:"Secret or PEM key that verifies tokens for /api/v1. Default: generated on first use. Prefer the environment variable or --svix-jwt-secret-file."`
-	SvixJWTSecretFile string        `name:"svix-jwt-secret-file" placeholder:"FILE" type:"path" help:"File that contains the JWT secret or key."`
-	SvixJWTAlgorithm  string        `name:"svix-jwt-algorithm" default:"HS256" enum:"HS256,HS384,HS512,RS256,RS384,RS512,EdDSA" help:"Algorithm of those tokens: HS256, HS384, HS512, RS256, RS384, RS512 or EdDSA."`
-	SvixRetrySchedule string        `name:"svix-retry-schedule" default:"5s,5m,30m,2h,5h,10h,10h" help:"Up to 24 delays between the attempts of a message, or none for a single attempt."`
-	SvixTimeout       time.Duration `name:"svix-timeout" default:"30s" help:"Time limit for one attempt of a message, at most 5m."`
-	SvixDisableAfter  time.Duration `name:"svix-disable-after" default:"120h" help:"Disable an endpoint whose attempts have failed for this long, without a success. 0s means never."`
-	SvixSignature     string        `name:"svix-signature" default:"hmac" enum:"hmac,ed25519" help:"Kind of the secrets that are generated for endpoints: hmac or ed25519."`
-	SvixHTTPSOnly     bool          `name:"svix-https-only" help:"Refuse http URLs for endpoints, even for trusted accounts."`
-	RetainMessages    time.Duration `name:"retention-messages" aliases:"retain-messages" default:"2160h" help:"How long to keep messages and their attempts."`
-	EndpointsPerApp   int           `name:"endpoints-per-app" default:"1000" help:"Maximum endpoints of one application, at most 10000."`
-	ScriptProcesses   int           `name:"script-processes" default:"-1" help:"Child processes for the transformations of endpoints, at most 64. New and slow scripts run in further processes, about half as many. -1 means one per CPU, at most 8, as far as the memory budget allows. 0 turns transformations off."`
-	PortalBudgetBytes int64         `name:"portal-budget-bytes" default:"0" help:"Bytes that one customer may add to the store through the portal, such as by replays and test events. The allowance refills over 30 days. 0 means 256 MiB, or 1/32 of --max-data-bytes if that is less."`
-	PortalEgressAllow []string      `name:"portal-egress-allow" sep:"," placeholder:"CIDR" help:"Blocked address ranges to allow for restricted endpoints, such as the ones that customers create. --egress-allow does not apply to those."`
+	SvixJWTSecret     string        `name:"svix-jwt-secret" nodes:"secret" placeholder:"SECRET" help:"Secret or PEM key that verifies tokens for /api/v1. Default: generated on first use. Prefer the environment variable or --svix-jwt-secret-file."`
+	SvixJWTSecretFile string        `name:"svix-jwt-secret-file" nodes:"own" placeholder:"FILE" type:"path" help:"File that contains the JWT secret or key."`
+	SvixJWTAlgorithm  string        `name:"svix-jwt-algorithm" nodes:"same" default:"HS256" enum:"HS256,HS384,HS512,RS256,RS384,RS512,EdDSA" help:"Algorithm of those tokens: HS256, HS384, HS512, RS256, RS384, RS512 or EdDSA."`
+	SvixRetrySchedule string        `name:"svix-retry-schedule" nodes:"same" default:"5s,5m,30m,2h,5h,10h,10h" help:"Up to 24 delays between the attempts of a message, or none for a single attempt."`
+	SvixTimeout       time.Duration `name:"svix-timeout" nodes:"same" default:"30s" help:"Time limit for one attempt of a message, at most 5m."`
+	SvixDisableAfter  time.Duration `name:"svix-disable-after" nodes:"same" default:"120h" help:"Disable an endpoint whose attempts have failed for this long, without a success. 0s means never."`
+	SvixSignature     string        `name:"svix-signature" nodes:"same" default:"hmac" enum:"hmac,ed25519" help:"Kind of the secrets that are generated for endpoints: hmac or ed25519."`
+	SvixHTTPSOnly     bool          `name:"svix-https-only" nodes:"same" help:"Refuse http URLs for endpoints, even for trusted accounts."`
+	RetainMessages    time.Duration `name:"retention-messages" nodes:"same" aliases:"retain-messages" default:"2160h" help:"How long to keep messages and their attempts."`
+	EndpointsPerApp   int           `name:"endpoints-per-app" nodes:"same" default:"1000" help:"Maximum endpoints of one application, at most 10000."`
+	ScriptProcesses   int           `name:"script-processes" nodes:"own" default:"-1" help:"Child processes for the transformations of endpoints, at most 64. New and slow scripts run in further processes, about half as many. -1 means one per CPU, at most 8, as far as the memory budget allows. 0 turns transformations off."`
+	PortalBudgetBytes int64         `name:"portal-budget-bytes" nodes:"same" default:"0" help:"Bytes that one customer may add to the store through the portal, such as by replays and test events. The allowance refills over 30 days. 0 means 256 MiB, or 1/32 of --max-data-bytes if that is less."`
+	PortalEgressAllow []string      `name:"portal-egress-allow" nodes:"same" sep:"," placeholder:"CIDR" help:"Blocked address ranges to allow for restricted endpoints, such as the ones that customers create. --egress-allow does not apply to those."`
 }
 
 // Bounds of the flags.

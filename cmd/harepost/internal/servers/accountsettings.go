@@ -19,6 +19,7 @@ type accountSettings struct {
 	credentials   map[string]client.Credential
 	domains       map[string]client.Domain
 	eventTypes    map[string]svixapi.EventType
+	operational   map[string]operationalEndpoint // by URL
 }
 
 func readAccountSettings(ctx context.Context, from *server, of client.Account) (*accountSettings, error) {
@@ -63,6 +64,9 @@ func (s *accountSettings) read(ctx context.Context, a *account) (err error) {
 			}
 		}
 		s.domains[d.Domain] = d
+	}
+	if s.operational, err = readOperational(ctx, a); err != nil {
+		return err
 	}
 	types, err := svixapi.All[svixapi.EventType](ctx, a.fanOut, "/event-type", url.Values{"include_archived": {"true"}, "with_content": {"true"}})
 	for _, t := range types {

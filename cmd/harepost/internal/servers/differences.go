@@ -142,6 +142,7 @@ func (p *accountPlan) compareSettings(want, has *accountSettings) error {
 			})
 		}
 	}
+	p.compareOperational(want.operational, has.operational)
 	if want.Suspended != has.Suspended {
 		p.changeAccount("suspension", fmt.Sprint(has.Suspended, " -> ", want.Suspended), client.AccountChange{Suspended: &want.Suspended})
 	}

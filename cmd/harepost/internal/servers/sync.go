@@ -32,7 +32,7 @@ type syncCmd struct {
 
 // Help returns the text that kong shows below the usage line.
 func (c *syncCmd) Help() string {
-	return `Accounts are matched by name. Each gets its trust, rate limit, suspension, signing secret, default policy, signature format, stored credentials, domains and event types. Keys, applications, schedules, queues and the limits of destinations are not copied.
+	return `Accounts are matched by name. Each gets its trust, rate limit, suspension, signing secret, default policy, signature format, stored credentials, domains, event types and endpoints for operational webhooks. Keys, applications, schedules, queues and the limits of destinations are not copied.
 
 It shows the differences, and asks before it writes. It deletes nothing and prints no secret. A difference that needs you is listed with what to do, and the exit status is 1. The API hides the secrets of credentials and of a signature format; put them into the file of --secrets, under the account's name:
 

@@ -1,0 +1,83 @@
+package server
+
+import (
+	"crypto/pbkdf2"
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
+	"net/netip"
+	"reflect"
+	"slices"
+	"sync"
+)
+
+// The tag "nodes" of each flag says what the nodes of a cluster must agree on.
+const (
+	sameValue  = "same"
+	sameSecret = "secret" // the same value, which may contain a secret
+	sameUse    = "given"  // all or none have the flag; its value is a file or depends on the zone
+	ownValue   = "own"    // nothing
+)
+
+// secretHashRounds of PBKDF2 make it slow to guess a secret from its hash.
+const secretHashRounds = 100_000
+
+// shareSettings sets what this node compares with the others. The secrets are hashed on first use.
+func (srv *Server) shareSettings(cfg Config) {
+	if c := srv.cluster; c != nil {
+		c.settings.Store(new(sync.OnceValue(func() map[string]string { return cfg.sharedSettings(c.identity.ClusterID()) })))
+	}
+}
+
+// sharedSettings returns the values that all nodes should have, by their flags' names.
+func (c *Config) sharedSettings(salt string) map[string]string {
+	parsed, flags := c.parsedValues(), reflect.ValueOf(c.Cmd)
+	settings := map[string]string{}
+	for _, field := range reflect.VisibleFields(flags.Type()) {
+		name, rule := field.Tag.Get("name"), field.Tag.Get("nodes")
+		if name == "" || rule == ownValue {
+			continue
+		}
+		value, isParsed := parsed[name]
+		if !isParsed {
+			value = flags.FieldByIndex(field.Index).Interface()
+		}
+		switch text := fmt.Sprint(value); {
+		case rule == sameUse:
+			settings[name] = fmt.Sprint(text != "")
+		case rule == sameSecret && text != "":
+			hash, _ := pbkdf2.Key(sha256.New, text, []byte(salt+name), secretHashRounds, sha256.Size) // the lengths are valid
+			settings[name] = hex.EncodeToString(hash)
+		default:
+			settings[name] = text
+		}
+	}
+	return settings
+}
+
+// parsedValues returns the settings that can be spelled in several ways, or be given in a file.
+func (c *Config) parsedValues() map[string]any {
+	asSet := func(list []string) []string { return slices.Compact(slices.Sorted(slices.Values(list))) }
+	asRanges := func(list []netip.Prefix) (texts []string) {
+		for _, p := range list {
+			texts = append(texts, p.Masked().String())
+		}
+		return asSet(texts)
+	}
+	values := map[string]any{
+		"egress-allow":           asRanges(c.egressAllow),
+		"portal-egress-allow":    asRanges(c.portalAllow),
+		"egress-proxy-bypass":    asSet(c.EgressProxyBypass),
+		"portal-frame-ancestors": asSet(c.PortalFrameAncestors),
+		"source":                 asSet(c.sources()),
+		"svix-retry-schedule":    c.fanOut.RetrySchedule,
+		"events-failing-after":   c.events.FailingAfter,
+		"svix-jwt-secret":        c.svix.JWTSecret,
+		"events-secret":          c.events.Secret,
+		"join-token":             c.joinToken,
+	}
+	if c.backups.Target != nil {
+		values["backup-to"] = c.backups.Target.Locate("")
+	}
+	return values
+}
