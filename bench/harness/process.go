@@ -15,7 +15,6 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/bench/internal/schedpolicy"
-	"github.com/harepost/harepost/internal/osfile"
 )
 
 // A Command describes a process that is to be started.
@@ -42,7 +41,7 @@ func Environment() []string {
 	inherited := slices.DeleteFunc(os.Environ(), func(e string) bool {
 		return strings.HasPrefix(e, "HAREPOST_") || strings.HasPrefix(e, "OTEL_") || strings.HasPrefix(e, "AWS_")
 	})
-	return append(inherited, osfile.EmptyDiskVariable+"=true")
+	return append(inherited, "HAREPOST_TEST_EMPTY_DISK=true") // importing osfile would make Pebble a dependency
 }
 
 // A Process is one run of a program. All methods may be called concurrently.
