@@ -120,7 +120,7 @@ func TestErrorsHaveDocumentedStatus(t *testing.T) {
 		}
 		f(``, "empty")
 		f(`{"target":`, "malformed")
-		f(`[]`, "object")
+		f(`[1]`, "object")
 		f(`{}`, "target")
 		f(sendBody("http://api.your-app.com/", ""), "https")
 		f(sendBody(blocked, ""), "not allowed")
@@ -128,7 +128,7 @@ func TestErrorsHaveDocumentedStatus(t *testing.T) {
 		f(sendBody("https://user:secret@api.your-app.com/", ""))
 		f(sendBody(in.url, `"method":"TRACE"`), "method", "TRACE", "PATCH")
 		f(sendBody(in.url, `"sign":"yes"`), "sign", "string")
-		f(sendBody(in.url, `"metadata":[]`), "metadata", "object")
+		f(sendBody(in.url, `"metadata":[1]`), "metadata", "object")
 		f(sendBody(in.url, `"delivery":{"backoff":"linear"}`), "delivery.backoff", "linear", "fixed")
 		f(sendBody(in.url, `"delivery":{"max_attempts":"3"}`), "delivery.max_attempts", "string")
 		f(sendBody(in.url, `"delivery":{"base_delay_ms":1.5}`), "delivery.base_delay_ms", "1.5")

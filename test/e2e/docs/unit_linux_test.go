@@ -93,7 +93,7 @@ func TestUnitWritesBackupsAsDocumented(t *testing.T) {
 	t.Parallel()
 	harnesstest.NeedMounts(t)
 	harnesstest.Need(t, "setpriv", "useradd")
-	steps := matchesInFile(t, manual+"backup.md", "(?s)systemctl stop harepost\n(useradd .*?)```.*?```ini\n(.*?)```")[0]
+	steps := matchesInFile(t, manual+"backup.md", "(?s)systemctl stop 'harepost[^\n]*\n(useradd .*?)```.*?```ini\n(.*?)```")[0]
 	setting := func(name string) string {
 		return regexp.MustCompile(name + `=(.*)`).FindStringSubmatch(steps[2])[1]
 	}
