@@ -46,3 +46,15 @@ func TestPortableSocketsDeliverWithoutRawCalls(t *testing.T) {
 		}
 	}
 }
+
+func TestCalmServerHasTimerSlack(t *testing.T) {
+	t.Parallel()
+	s := startServer(t, "--dev")
+	until(t, "the slack is a millisecond", func() (bool, string) {
+		text, err := os.ReadFile(fmt.Sprintf("/proc/%d/timerslack_ns", s.Process.PID()))
+		if err != nil {
+			harnesstest.Missing(t, "run as root: the test reads another process's timer slack: %v", err)
+		}
+		return string(text) == "1000000\n", string(text)
+	})
+}

@@ -10,6 +10,7 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/cmd/harepost/internal/flagvalue"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+	"github.com/harepost/harepost/internal/timerslack"
 )
 
 // Cmd is the serve command and its flags. Its help shows those that are tagged common, and names each
@@ -82,7 +83,7 @@ type limitFlags struct {
 
 	MaxPayloadBytes int64 `name:"max-payload-bytes-in-flight" nodes:"own" default:"268435456" help:"Total memory for the payloads above 16 KiB that attempts are sending. Further deliveries wait."`
 
-	DuplicateFilterBytes int64 `name:"duplicate-filter-bytes" nodes:"own" default:"268435456" help:"Maximum memory for the filter that speeds up idempotency keys and event ids, at one to two bytes each. The keys beyond it are looked up on disk."`
+	DuplicateFilterBytes int64 `name:"duplicate-filter-bytes" nodes:"own" default:"268435456" help:"Maximum memory for the filter that speeds up idempotency keys and event ids, at two bytes each. With less, more keys are looked up on disk."`
 
 	MaxResponseBytes      int64         `name:"max-response-bytes-in-flight" nodes:"own" default:"67108864" help:"Total memory for responses above 16 KiB; one account may use a quarter. Further requests wait up to five seconds, then get 503."`
 	MaxAddressConnections int           `name:"max-connections-per-address" nodes:"own" default:"0" help:"Maximum API connections from one IPv4 address or IPv6 /64. 0 means no limit."`
@@ -137,6 +138,9 @@ func (c *Cmd) Run(sh *terminal.Shell) error {
 	}
 	reloads := sh.ReloadRequests()
 	c.outliveLogReader(sh)
+	if sh.Signals != nil { // the server has the process to itself
+		defer timerslack.Start()()
+	}
 	cfg, err := c.Load(sh.Err)
 	if err != nil {
 		return err
