@@ -25,6 +25,7 @@ type build struct {
 	space        *space
 	lower, upper []byte
 	last         int // the index of the last of those pages
+	bits         int // for each key
 
 	// Guarded by Filter.mu.
 	late     []change // keys in the range that the iterator may miss
@@ -85,6 +86,7 @@ func (f *Filter) Run(stop <-chan struct{}) {
 func (f *Filter) begin() *build {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	f.adaptBits()
 	for _, s := range slices.Backward(f.spaces) {
 		last := s.lastStale()
 		if last < 0 || !s.used.Load() {
@@ -98,7 +100,7 @@ func (f *Filter) begin() *build {
 		for first > 0 && s.pages[first-1].stale {
 			first--
 		}
-		f.building = &build{space: s, lower: s.pages[first].lower, upper: s.upper(last), last: last}
+		f.building = &build{space: s, lower: s.pages[first].lower, upper: s.upper(last), last: last, bits: bitsPerKey[f.shortage]}
 		for i := range f.committing {
 			f.building.note(&f.committing[i])
 		}
@@ -107,10 +109,38 @@ func (f *Filter) begin() *build {
 	return nil
 }
 
+// missingBytes returns by how much one more page would exceed the budget.
+func (f *Filter) missingBytes() int64 {
+	return f.usedBytes + int64(blocksFor(f.pageKeys, bitsPerKey[f.shortage]))*blockBytes + pageOverheadBytes - f.budgetBytes
+}
+
+// adaptBits has all pages rebuilt with fewer bits when the budget is used up. One uncovered page would cost
+// a lookup for every key, and smaller blooms only for a few.
+func (f *Filter) adaptBits() {
+	if f.shortage > 0 && f.usedBytes < f.budgetBytes/3 && !f.anyPage(func(p *page) bool { return p.bloom == nil && p.stale }) {
+		f.shortage--
+	}
+	isShrinking := func(p *page) bool { return p.bloom != nil && p.bloom.bits > bitsPerKey[f.shortage] }
+	if f.missingBytes() <= 0 || f.shortage == len(bitsPerKey)-1 || f.anyPage(isShrinking) {
+		return
+	}
+	f.shortage++
+	for _, s := range f.spaces {
+		s.markStale([]byte{s.Letter}, []byte{s.Letter + 1})
+	}
+}
+
+// anyPage reports whether a page of a space that is in use has a property.
+func (f *Filter) anyPage(has func(*page) bool) bool {
+	return slices.ContainsFunc(f.spaces, func(s *space) bool {
+		return s.used.Load() && slices.ContainsFunc(s.pages, func(p page) bool { return has(&p) })
+	})
+}
+
 // makeSpace uncovers the first pages until a new one fits, and reports whether it does. It keeps the
 // pages that begin after limit.
 func (f *Filter) makeSpace(limit []byte) bool {
-	missing := f.usedBytes + int64(f.pageKeys)*bytesPerKey + pageOverheadBytes - f.budgetBytes
+	missing := f.missingBytes()
 	for _, s := range f.spaces {
 		for i := 0; missing > 0 && i < len(s.pages) && bytes.Compare(s.pages[i].lower, limit) <= 0; i++ {
 			if p := &s.pages[i]; p.bloom != nil {
@@ -146,7 +176,8 @@ func (f *Filter) scan(b *build) error {
 		hashes = append(hashes, maphash.Bytes(f.seed, it.Key()))
 		periods = periods.join(b.space.periodOf(it.Key()))
 	}
-	b.page = page{lower: lower, bloom: newBloom(len(hashes)), periods: periods, changes: max(len(hashes), keysPerBlock)}
+	changes := max(len(hashes)*b.bits/bitsPerKey[0], keysPerBlock) // a small bloom bears fewer further keys
+	b.page = page{lower: lower, bloom: newBloom(len(hashes), b.bits), periods: periods, changes: changes}
 	for _, hash := range hashes {
 		b.page.bloom.add(hash)
 	}

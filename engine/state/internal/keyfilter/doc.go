@@ -20,9 +20,9 @@
 //
 // # Memory budget
 //
-// Pages are built from the highest key downwards. When the memory budget is used up, a new page takes
-// the memory of the pages with the lowest keys. Where keys sort by time, the newest keys are thus
-// covered, and the oldest keys stay uncovered.
+// Pages are built from the highest key downwards. When the memory budget is used up, all pages are
+// rebuilt with fewer bits for each key, down to four. After that, a new page takes the memory of the
+// pages with the lowest keys. Where keys sort by time, the oldest keys then stay uncovered.
 //
 // # No false negatives
 //

@@ -42,6 +42,7 @@ type Filter struct {
 
 	mu         sync.RWMutex // guards the spaces and the rest
 	usedBytes  int64
+	shortage   int      // the index in bitsPerKey for new pages
 	committing []change // of the batch that Pebble is committing
 	building   *build   // or nil
 }

@@ -258,15 +258,31 @@ func TestDeletionDuringBuildIsNoticed(t *testing.T) {
 	}
 }
 
+func TestSmallBudgetIsSpreadOverAllKeys(t *testing.T) {
+	f := newFixture(t, 1, 64<<10)
+	for period := range uint32(6) {
+		f.add(late, period, 12_000)
+	}
+	for range 2 {
+		f.verify()
+		if _, _, known := f.Periods(late); !known || min(f.sparedPercent(late, 0), f.sparedPercent(late, 5)) < 85 {
+			t.Errorf("all are covered: %t; spared in the oldest period: %d %%", known, f.sparedPercent(late, 0))
+		}
+		f.restart(64 << 10)
+		f.Check(f.newKey(late, 0))
+		f.settle()
+	}
+}
+
 func TestBudgetCoversTheLastKeys(t *testing.T) {
 	f := newFixture(t, 1, 16<<10)
 	f.add(early, 0, 2000)
 	for period := range uint32(6) {
-		f.add(late, period, 3000)
+		f.add(late, period, 6000)
 	}
 	f.verify()
 	spared := []int{f.sparedPercent(early, 0), f.sparedPercent(late, 0), f.sparedPercent(late, 5), f.sparedPercent(late, 6)}
-	if spared[0] > 0 || spared[1] > 0 || slices.Min(spared[2:]) < 94 {
+	if spared[0] > 0 || spared[1] > 0 || slices.Min(spared[2:]) < 75 {
 		t.Errorf("spared in the first space, and in the oldest, newest and next period: %v %%", spared)
 	}
 	if _, _, known := f.Periods(late); known {
@@ -274,7 +290,7 @@ func TestBudgetCoversTheLastKeys(t *testing.T) {
 	}
 	f.deleteRange([]byte{late}, periodStart(late, 5))
 	f.settle()
-	if got := f.sparedPercent(early, 0); got < 94 {
+	if got := f.sparedPercent(early, 0); got < 75 {
 		t.Errorf("%d %% are spared in the first space after the last has shrunk", got)
 	}
 }

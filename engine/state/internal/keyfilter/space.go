@@ -28,9 +28,9 @@ type space struct {
 // A page is a range of keys.
 type page struct {
 	lower   []byte
-	bloom   bloom // nil if the page is uncovered
-	periods span  // of the keys in the bloom
-	changes int   // how many keys may be set or deleted before the page is stale
+	bloom   *bloom // nil if the page is uncovered
+	periods span   // of the keys in the bloom
+	changes int    // how many keys may be set or deleted before the page is stale
 	stale   bool
 }
 
@@ -41,7 +41,7 @@ func (p *page) bytes() int64 {
 	if p.bloom == nil {
 		return 0
 	}
-	return int64(len(p.bloom))*blockBytes + pageOverheadBytes
+	return int64(len(p.bloom.blocks))*blockBytes + pageOverheadBytes
 }
 
 // A span is a range of periods, including both ends.
