@@ -6,6 +6,7 @@ import (
 	"errors"
 	"math"
 	"slices"
+	"time"
 
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/command"
@@ -77,7 +78,8 @@ func (p *erasePlan) addMessages(c *command.Erase) error {
 // dropped. A dead letter can outlive its message.
 func (p *erasePlan) addDeliveries(c *command.Erase) (more bool, err error) {
 	complete, err := p.state.History().CompleteFrom(p.account)
-	if err != nil || compareIDs(complete, p.since) <= 0 {
+	since := slices.MaxFunc([]delivery.ID{p.since, p.beforeCreation()}, compareIDs)
+	if err != nil || compareIDs(complete, since) <= 0 {
 		return false, err
 	}
 	if compareIDs(p.until, complete) < 0 {
@@ -101,7 +103,7 @@ func (p *erasePlan) addDeliveries(c *command.Erase) (more bool, err error) {
 		return p.addDelivery(c, value)
 	}
 	for i := 0; i < len(buckets) && err == nil; i++ {
-		lower := slices.MaxFunc([][]byte{p.row, slices.Concat(buckets[i], p.since[:])}, bytes.Compare)
+		lower := slices.MaxFunc([][]byte{p.row, slices.Concat(buckets[i], since[:])}, bytes.Compare)
 		if upper := slices.Concat(buckets[i], complete[:]); bytes.Compare(lower, upper) < 0 {
 			err = p.state.db.Scan(lower, upper, visit)
 		}
@@ -110,6 +112,17 @@ func (p *erasePlan) addDeliveries(c *command.Erase) (more bool, err error) {
 		return true, nil
 	}
 	return false, err
+}
+
+// beforeCreation returns an id below those of the application's deliveries. It is zero unless the
+// application's id has a plausible time.
+func (p *erasePlan) beforeCreation() delivery.ID {
+	const clockMargin = time.Hour // the clock may have been corrected, or be another server's
+	id, hasTime := p.app.Short()
+	if !hasTime || id.Time().After(time.Now()) {
+		return delivery.ID{}
+	}
+	return delivery.FirstID(id.Time().Add(-clockMargin))
 }
 
 func (p *erasePlan) addDelivery(c *command.Erase, row []byte) error {

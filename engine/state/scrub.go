@@ -20,12 +20,26 @@ var contentSpaces = []byte{
 func (s *State) Erased() uint64 { return s.erased.Load() }
 
 // Scrub removes from the state's files the content that was erased before the call. It may rewrite
-// many tables. Any goroutine may call it, one at a time.
+// many tables. Any goroutine may call it.
 func (s *State) Scrub(ctx context.Context) error {
 	if err := s.db.Scrub(ctx, contentSpaces); err != nil {
 		return fmt.Errorf("state: scrub: %w", err)
 	}
 	return nil
+}
+
+// FreeDropped frees the space of dropped content, as far as [LastingBytes] counts it.
+func FreeDropped(ctx context.Context, s *State) error {
+	if err := s.db.FreeDeleted(ctx, contentSpaces); err != nil {
+		return fmt.Errorf("state: free the space of dropped data: %w", err)
+	}
+	return nil
+}
+
+// LastingBytes is [State.DiskBytes] without the files that compactions are writing or have replaced.
+func LastingBytes(s *State) int64 {
+	m := s.db.Metrics()
+	return int64(m.DiskSpaceUsage()-m.Table.Local.ObsoleteSize-m.Table.Local.ZombieSize) - m.Compact.InProgressBytes
 }
 
 // noteErasure advances Erased if an applied entry has erased content.

@@ -27,6 +27,9 @@ type Options struct {
 	Logger         *slog.Logger
 }
 
+// tableBytes returns the size of a table in the top level. It doubles with each level.
+func (o *Options) tableBytes() int64 { return max(o.BaseLevelBytes/32, 128<<10) }
+
 func (db *DB) pebbleOptions() *pebble.Options {
 	o := &pebble.Options{
 		FS:                          db.opts.FS,
@@ -50,7 +53,7 @@ func (db *DB) pebbleOptions() *pebble.Options {
 		o.DisableTableStats = true // only compactions use them
 		o.L0StopWritesThreshold = math.MaxInt32
 	}
-	o.TargetFileSizes[0] = max(db.opts.BaseLevelBytes/32, 128<<10) // doubles with each level
+	o.TargetFileSizes[0] = db.opts.tableBytes()
 	fs := &narrowFS{FS: o.FS, tableBytes: uint64(o.TargetFileSizes[0])}
 	if o.FS != nil { // else Pebble sets up its own
 		o.FS = fs
@@ -85,6 +88,9 @@ func (db *DB) tableEnd(start []byte) (policy pebble.SpanPolicy, end []byte, err 
 				end = bound
 			}
 		}
+	}
+	if bound := db.scrubBoundAfter(start); bound != nil && bytes.Compare(bound, end) < 0 {
+		end = bound
 	}
 	return policy, end, err
 }

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sort"
 	"strings"
 	"sync"
 	"time"
@@ -19,9 +20,9 @@ import (
 )
 
 const (
-	// maxScrubRounds bounds the rounds of a scrub. Two or three are usual. More are needed only if
-	// a snapshot stays open.
-	maxScrubRounds = 16
+	// maxScrubRounds bounds the rounds of a scrub. Each level takes up to three. More are needed only
+	// if a snapshot stays open.
+	maxScrubRounds = 40
 
 	// A scrub polls at scrubPoll for Pebble to delete the replaced tables, for at most deletionWait.
 	scrubPoll    = 10 * time.Millisecond
@@ -38,6 +39,22 @@ const (
 // if a snapshot was open when that was written; and in the file behind a virtual table, which
 // Pebble makes when it cuts a deleted range out of a table. All other tables are left alone.
 func (db *DB) Scrub(ctx context.Context, spaces []byte) error {
+	return db.scrubAlone(ctx, spaces, true)
+}
+
+// FreeDeleted is like Scrub, but does not wait until the replaced files are gone.
+func (db *DB) FreeDeleted(ctx context.Context, spaces []byte) error {
+	return db.scrubAlone(ctx, spaces, false)
+}
+
+// scrubAlone runs one scrub at a time, and ends it on a full disk.
+func (db *DB) scrubAlone(ctx context.Context, spaces []byte, awaitsDeletion bool) error {
+	select {
+	case db.scrubbing <- struct{}{}:
+		defer func() { <-db.scrubbing }()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
 	if err := db.NoSpace(); err != nil {
 		return err // another flush would block the applier
 	}
@@ -53,59 +70,85 @@ func (db *DB) Scrub(ctx context.Context, spaces []byte) error {
 			}
 		}
 	})
-	err := db.scrub(ctx, spaces)
+	levels, err := db.scrub(ctx, spaces)
+	if err == nil && awaitsDeletion {
+		err = db.awaitDeletions(ctx, levels)
+	}
 	if err != nil && (syserr.DiskFull(err) || errors.Is(context.Cause(ctx), ErrNoSpace)) {
 		return ErrNoSpace
 	}
 	return err
 }
 
-func (db *DB) scrub(ctx context.Context, spaces []byte) error {
+// scrub rewrites the stale tables from the top level down, and returns the tables that are left.
+func (db *DB) scrub(ctx context.Context, spaces []byte) ([][]pebble.SSTableInfo, error) {
 	if err := db.FlushContext(ctx); err != nil {
-		return err
+		return nil, err
 	}
+	defer db.scrubBounds.Store(nil)
 	var newest pebble.SeqNum
 	for round := range maxScrubRounds {
 		levels, err := db.SSTables(pebble.WithProperties())
 		if err != nil {
-			return err
+			return nil, err
 		}
 		if round == 0 {
 			for _, t := range slices.Concat(levels...) {
 				newest = max(newest, t.LargestSeqNum)
 			}
+			db.scrubBounds.Store(new(startsOfLargeTables(levels, spaces, db.opts.tableBytes()/2)))
 		}
 		stale := staleTables(levels, spaces, newest)
 		if len(stale) == 0 {
-			return db.awaitDeletions(ctx, levels)
+			return levels, nil
 		}
 		for i := range stale {
 			if err := db.rewrite(ctx, &stale[i]); err != nil {
-				return err
+				return nil, err
 			}
 		}
-		if err := sleep(ctx, time.Duration(round)*scrubPoll); err != nil {
-			return err
+		if err := sleep(ctx, time.Duration(round/4)*scrubPoll); err != nil {
+			return nil, err
 		}
 	}
-	return errors.New("a long read keeps deleted values in the tables")
+	return nil, errors.New("a long read keeps deleted values in the tables")
 }
 
-// staleTables returns the tables with writes up to newest that may hold or hide old values, from
-// the top level down.
-func staleTables(levels [][]pebble.SSTableInfo, spaces []byte, newest pebble.SeqNum) (stale []pebble.SSTableInfo) {
-	for level, tables := range levels {
-		beneath := slices.Concat(levels[level+1:]...)
-		if level == 0 { // its tables overlap each other
-			beneath = append(beneath, tables...)
+// startsOfLargeTables returns the first keys of the tables with at least minBytes in some spaces, sorted.
+func startsOfLargeTables(levels [][]pebble.SSTableInfo, spaces []byte, minBytes int64) (starts [][]byte) {
+	for _, t := range slices.Concat(levels[1:]...) {
+		if int64(t.Size) >= minBytes && slices.Contains(spaces, t.Smallest.UserKey[0]) {
+			starts = append(starts, t.Smallest.UserKey)
 		}
-		for _, t := range tables {
+	}
+	slices.SortFunc(starts, bytes.Compare)
+	return starts
+}
+
+// scrubBoundAfter returns the first key after start at which a running scrub ends tables, or nil.
+func (db *DB) scrubBoundAfter(start []byte) []byte {
+	bounds := db.scrubBounds.Load()
+	if bounds == nil {
+		return nil
+	}
+	i := sort.Search(len(*bounds), func(i int) bool { return bytes.Compare((*bounds)[i], start) > 0 })
+	if i == len(*bounds) {
+		return nil
+	}
+	return (*bounds)[i]
+}
+
+// staleTables returns the tables with writes up to newest that may hold or hide old values, from the
+// highest level that has any.
+func staleTables(levels [][]pebble.SSTableInfo, spaces []byte, newest pebble.SeqNum) (stale []pebble.SSTableInfo) {
+	for level := 0; level < len(levels) && len(stale) == 0; level++ {
+		for _, t := range levels[level] {
 			// The tables of release 0.1.0 span key spaces, and so may the file behind a virtual table.
 			spans := func(space byte) bool { return t.Smallest.UserKey[0] <= space && space <= t.Largest.UserKey[0] }
 			if t.SmallestSeqNum > newest || !t.Virtual && !slices.ContainsFunc(spaces, spans) {
 				continue
 			}
-			if holdsOldValues(&t) || slices.ContainsFunc(beneath, func(u pebble.SSTableInfo) bool { return overlap(&t, &u) }) {
+			if holdsOldValues(&t) || mayHide(&t, level, levels) {
 				stale = append(stale, t)
 			}
 		}
@@ -117,19 +160,35 @@ func holdsOldValues(t *pebble.SSTableInfo) bool {
 	return t.Virtual || t.Properties.SnapshotPinnedKeys > 0
 }
 
+// mayHide reports whether a table overlaps one beneath it. Only the tables of level 0 overlap each other;
+// the other levels are sorted.
+func mayHide(t *pebble.SSTableInfo, level int, levels [][]pebble.SSTableInfo) bool {
+	for _, tables := range levels[level+1:] {
+		i := sort.Search(len(tables), func(i int) bool { return bytes.Compare(t.Smallest.UserKey, tables[i].Largest.UserKey) <= 0 })
+		if i < len(tables) && overlap(t, &tables[i]) {
+			return true
+		}
+	}
+	return level == 0 && slices.ContainsFunc(levels[0], func(u pebble.SSTableInfo) bool { return overlap(t, &u) })
+}
+
 func overlap(t, u *pebble.SSTableInfo) bool {
 	return t.FileNum != u.FileNum &&
 		bytes.Compare(t.Smallest.UserKey, u.Largest.UserKey) <= 0 && bytes.Compare(u.Smallest.UserKey, t.Largest.UserKey) <= 0
 }
 
-// rewrite merges a table with those above and beneath it, unless it has been replaced.
+// rewrite merges a table with those above and beneath it.
+//
+// A few tombstones can span many large tables that they do not concern. So only the first key of such a
+// table is compacted. That cuts the table at the scrub's bounds, and later rounds merge each piece alone.
 func (db *DB) rewrite(ctx context.Context, t *pebble.SSTableInfo) error {
-	levels, err := db.SSTables()
-	if err != nil || !slices.ContainsFunc(slices.Concat(levels...), func(u pebble.SSTableInfo) bool { return u.FileNum == t.FileNum }) {
-		return err
-	}
 	lower, upper := t.Smallest.UserKey, append(bytes.Clone(t.Largest.UserKey), 0)
-	if holdsOldValues(t) {
+	bound := db.scrubBoundAfter(lower)
+	isWide := bound != nil && bytes.Compare(bound, t.Largest.UserKey) < 0
+	if isWide {
+		upper = append(bytes.Clone(lower), 0)
+	}
+	if isWide || holdsOldValues(t) {
 		// A compaction rewrites a table only if another one overlaps it. The state has no range
 		// keys, so deleting them makes such a table and changes nothing.
 		if err := db.pebble.RangeKeyDelete(lower, upper, pebble.NoSync); err != nil {

@@ -133,3 +133,50 @@ func TestScrubRewritesOnlyTheTablesAroundADeletion(t *testing.T) {
 		t.Errorf("%d of %d tables were rewritten", len(rewritten), len(before))
 	}
 }
+
+func TestScrubLeavesTheTablesBetweenTwoTombstones(t *testing.T) {
+	const keys = 12_000
+	s := openScrubbed(t, keys)
+	s.settle()
+	before := s.tables()
+	erased := []int{0, keys / 2, keys - 1}
+	for _, i := range erased {
+		s.must(s.pebble.Delete(scrubKey(i), pebble.NoSync))
+	}
+	s.must(s.Flush()) // as long before an automatic scrub
+	s.must(s.Scrub(t.Context(), []byte("P")))
+	after := s.tables()
+	replaced := slices.DeleteFunc(slices.Clone(before), func(old pebble.SSTableInfo) bool {
+		return slices.ContainsFunc(after, func(kept pebble.SSTableInfo) bool { return kept.FileNum == old.FileNum })
+	})
+	if slices.ContainsFunc(erased, s.onDisk) || len(replaced) > len(erased) || len(before) < 2*len(erased) {
+		t.Errorf("%d of %d tables were replaced; an erased value is left: %t", len(replaced), len(before), slices.ContainsFunc(erased, s.onDisk))
+	}
+}
+
+// Tombstones and new values lie in every level, above the values that they hide.
+func TestScrubRemovesScatteredValuesFromEveryLevel(t *testing.T) {
+	const keys = 12_000
+	s, random := openScrubbed(t, keys), rand.New(rand.NewPCG(1, 2))
+	s.settle()
+	var erased []int
+	for round := range 6 {
+		for range 5 {
+			i := random.IntN(keys - 2)
+			s.must(s.pebble.Delete(scrubKey(i), pebble.NoSync))
+			erased = append(erased, i)
+		}
+		i := random.IntN(keys - 2)
+		s.must(s.pebble.DeleteRange(scrubKey(i), scrubKey(i+2), pebble.NoSync))
+		erased = append(erased, i, i+1)
+		for range 1500 >> round { // pushes the earlier rounds down
+			i := random.IntN(keys)
+			s.must(s.pebble.Set(append(scrubKey(i), '+'), s.values[i][500:], pebble.NoSync))
+		}
+		s.must(s.Flush())
+	}
+	s.must(s.Scrub(t.Context(), []byte("P")))
+	if left := slices.DeleteFunc(erased, func(i int) bool { return !s.onDisk(i) }); len(left) > 0 {
+		t.Errorf("the values %d are left", left)
+	}
+}
