@@ -23,7 +23,7 @@ func (e *Engine) addTasks() {
 		runner.Task{Name: "key_use", Every: time.Minute, Step: runner.Periodic(e.accounts.SaveLastUseIfDue)},
 		runner.Task{Name: "admission", Every: time.Second, Step: runner.Infallible(e.gate.Tidy)},
 		runner.Task{Name: "idle_workers", Every: time.Minute, Step: runner.Infallible(func() { e.dispatcher().Trim() })},
-		e.quota.Task(), e.compactor.Task(e.compacted.Load), e.scrubber.Task(), e.schedules.Task(),
+		e.quota.Task(e.compacted.Load), e.compactor.Task(e.compacted.Load), e.scrubber.Task(), e.schedules.Task(),
 		e.customers.BlockedTask(e.opts.FanOut.DisableAfter, e.attempts.Monitor.DisableBlocked),
 	)
 	e.run.Add(slices.Concat(e.retention.Tasks(), e.trail.Tasks(), e.timecheck.Tasks())...)

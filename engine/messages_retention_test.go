@@ -268,3 +268,35 @@ func TestQuotaFreesTheSpaceOfMessages(t *testing.T) {
 		s.verify()
 	})
 }
+
+// Pebble by itself hardly frees the messages that are dropped between pending ones.
+func TestQuotaRefusesNothingWhileHistoryCanBeDropped(t *testing.T) {
+	t.Parallel()
+	harnesstest.Long(t)
+	simulate(t, func(t *testing.T) {
+		const limit = 24 << 20
+		s := &limitedShop{limit: always(time.Hour), latency: time.Millisecond}
+		s.shop = newShop(t, func(o *Options) {
+			s.Egress, o.Transport = o.Transport, s
+			o.MaxDataBytes, o.LogBytes = limit, 2<<20
+		}, 10*time.Hour)
+		s.addEndpoint(fanout.Endpoint{Target: targetOf(t, "http://127.0.0.1:9/old"), Channels: []string{"dead"}})
+		s.addEndpoint(fanout.Endpoint{Target: targetOf(t, "http://127.0.0.1:9/new")})
+		var ids []fanout.ID
+		for i := range 7000 {
+			m := fanout.Message{EventType: "a", Payload: []byte(noise(i, 8<<10))}
+			if i%20 == 0 {
+				m.Channels = []string{"dead"}
+			}
+			created, _, err := s.e.Messages().Create(t.Context(), s.a, "shop", &m, 0, nil)
+			if err != nil {
+				t.Fatalf("message %d: %v", i, err)
+			}
+			ids = append(ids, created.ID)
+			elapse(time.Second / 30)
+		}
+		if s.storedPayload(ids[len(ids)-limit/2/(8<<10)+1]) == "" {
+			t.Error("less than half of the limit is history")
+		}
+	})
+}

@@ -45,12 +45,14 @@ func (s *Service) dropExpiredHistory(ctx context.Context, st *state.State, now t
 func (s *Service) runHistoryPass(ctx context.Context, st *state.State, pass state.HistoryCutoffs) error {
 	var dropped bool
 	var diskBytes int64
+	storedBytes := st.DiskBytes()
 	err := runner.EachAccount(ctx, st.Directory().Accounts(), func(a account.ID) error {
 		some, n, err := s.dropHistory(ctx, st, a, pass)
 		dropped, diskBytes = dropped || some, diskBytes+n
 		return err
 	})
 	if dropped {
+		diskBytes = min(diskBytes, storedBytes) // each small range is estimated as a whole block
 		s.core.Metrics.CountDrop(meter.DroppedForAge, diskBytes)
 		s.core.Logger.Info("retention dropped expired messages or payloads",
 			"until", time.UnixMilli(pass.Before).UTC(), "bytes_about", diskBytes)

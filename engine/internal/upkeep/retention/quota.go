@@ -2,6 +2,7 @@ package retention
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -16,8 +17,8 @@ import (
 // largest accounts. Sends are refused if none are left or space is not freed fast enough. Pending
 // deliveries are unaffected.
 //
-// It pauses after each step, because Pebble frees the space with a delay and the next step must see
-// the result. Steps are sized in bytes rather than time, since the clock may have leapt.
+// It pauses after each step, because the log shrinks with a delay and the next step must see the
+// result. Steps are sized in bytes rather than time, since the clock may have leapt.
 type Quota struct {
 	core     *core.Core
 	service  *Service
@@ -53,10 +54,10 @@ func (q *Quota) lowWater() int64  { return q.max - q.max/50 }
 // DataBytes returns the size of the log and the state on disk.
 func (q *Quota) DataBytes(st *state.State) int64 { return q.core.Log.Bytes() + st.DiskBytes() }
 
-// Task returns the task that trims the data.
-func (q *Quota) Task() runner.Task {
+// Task returns the task that trims the data. compacted counts the files that compactions create.
+func (q *Quota) Task(compacted func() uint64) runner.Task {
 	const every = time.Second
-	return runner.Task{Name: "data_limit", Every: every, Leader: true,
+	return runner.Task{Name: "data_limit", Every: every, Leader: true, Progress: compacted,
 		Step: runner.Reading(q.core, func(ctx context.Context, st *state.State) error { return q.Check(ctx, st, every) })}
 }
 
@@ -66,7 +67,7 @@ func (q *Quota) Measure(st *state.State) (used int64, tooLarge bool) {
 	if q.max == 0 {
 		return 0, false
 	}
-	used = q.DataBytes(st)
+	used = q.core.Log.Bytes() + state.LastingBytes(st) // the disk's margin is for temporary files
 	q.used.Store(used)
 	q.since.Store(0)
 	if used <= q.lowWater() || used > q.highWater() {
@@ -87,13 +88,33 @@ func (q *Quota) Check(ctx context.Context, st *state.State, elapsed time.Duratio
 		if used > q.highWater() {
 			q.wait = trimUrgently
 		}
-		var left bool
-		if left, q.err = q.Trim(ctx, st, used); !left {
-			q.compact() // dropped rows may still take space
-			q.SetFull(true, used)
-		}
+		q.err = q.step(ctx, st)
 	}
 	return q.err
+}
+
+// step frees the space of what is dropped already, and trims only if that is not enough. Pebble alone
+// hardly compacts messages that were dropped between pending ones.
+func (q *Quota) step(ctx context.Context, st *state.State) error {
+	notFreed := freeDropped(ctx, st)
+	used, tooLarge := q.Measure(st)
+	if !tooLarge {
+		return notFreed
+	}
+	left, err := q.Trim(ctx, st, used)
+	if !left {
+		q.compact() // dropped rows may still take space
+		q.SetFull(true, used)
+		return errors.Join(notFreed, err)
+	}
+	return errors.Join(err, freeDropped(ctx, st))
+}
+
+func freeDropped(ctx context.Context, st *state.State) error {
+	if err := state.FreeDropped(ctx, st); !errors.Is(err, state.ErrNoSpace) { // a full disk has its own report
+		return err
+	}
+	return nil
 }
 
 // Charge counts a send until the next measurement.
