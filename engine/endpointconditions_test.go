@@ -117,6 +117,31 @@ func TestFailingEndpointIsAConditionOnceItsLastSuccessIsAMinuteOld(t *testing.T)
 	s.awaitOnly(id, nil)
 }
 
+func TestDeadEndpointKeepsFailingWhenItsHistoryIsDropped(t *testing.T) {
+	t.Parallel()
+	box, s := newPostbox(t, 500), newShop(t, func(o *Options) { o.FanOut.RetainMessages = time.Hour }, 10*time.Hour)
+	ep := s.addEndpoint(fanout.Endpoint{Target: box.target})
+	s.attemptOnce(box, ep, 500)
+	s.awaitHealth(ep, customer.Failing, 1)
+	s.skip(3 * time.Hour)
+	s.check(s.e.retention.DropExpired(t.Context(), s.e.state()))
+	if c := s.awaitOnly(fanout.EndpointPrefix.Format(ep), condition.EndpointFailing); !strings.Contains(c.Cause, "no longer stored") {
+		t.Errorf("the condition is %+v", c)
+	}
+}
+
+func TestAccountIsWarnedBeforeItsQueuesRunOut(t *testing.T) {
+	t.Parallel()
+	s := newShop(t, nil)
+	for i := range 800 {
+		if i == 799 {
+			s.awaitOnly(s.a.String(), nil)
+		}
+		s.check(s.e.queues.Admit(s.a, fmt.Sprint("tenant-", i), 0))
+	}
+	s.awaitOnly(s.a.String(), condition.LimitNear)
+}
+
 func TestFailingOperationalEndpointIsAConditionOfItsAccount(t *testing.T) {
 	t.Parallel()
 	s := newShop(t, nil, time.Hour)

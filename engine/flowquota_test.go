@@ -101,7 +101,7 @@ func TestQuotaOfAURLCountsOnlyRequests(t *testing.T) {
 	}
 }
 
-func TestIdleFlowsOfQStashMakeSpaceForNewOnes(t *testing.T) {
+func TestLongestIdleFlowMakesSpaceForNewOne(t *testing.T) {
 	t.Parallel()
 	o := testOptions(t, vfs.NewMem())
 	o.SettingsPerAccount = 4
@@ -118,7 +118,7 @@ func TestIdleFlowsOfQStashMakeSpaceForNewOnes(t *testing.T) {
 		return err
 	}
 	must.NoError(t, errors.Join(
-		send(Flow{Key: "of v1", Parallelism: 1}, false, 0), send(daily, true, 0),
+		send(Flow{Key: "of v1", Parallelism: 1, Rate: 100}, false, 0), send(daily, true, 0),
 		send(Flow{Key: "waiting", Parallelism: 1}, true, 24*time.Hour), send(Flow{Key: "idle", Parallelism: 1}, true, 0),
 	))
 	must.NoError(t, e.Quiesce(t.Context()))
@@ -128,11 +128,13 @@ func TestIdleFlowsOfQStashMakeSpaceForNewOnes(t *testing.T) {
 		st := e.dispatcher().Counts()
 		return st.Lanes+st.IdleLanes == 1
 	})
-	if err := send(Flow{Key: "second of v1", Parallelism: 1}, false, 0); !errors.Is(err, ErrTooMany) {
-		t.Errorf("a send of /v1 beyond the limit: %v", err)
-	}
-	must.NoError(t, send(Flow{Key: "new", Parallelism: 1}, true, time.Hour))
+	must.NoError(t, send(Flow{Key: "second of v1", Parallelism: 1}, false, time.Hour))
+	must.Equal(t, "the limits of the two idle flows", [2]int{setFor(e, a, "of v1").Parallelism, setFor(e, a, "idle").Parallelism}, [2]int{0, 1})
+	_, err := e.ChangeDestinations(t.Context(), a, DestinationRef{FlowKey: "by hand"}, DestinationChange{Rate: new(1.0)})
+	must.NoError(t, err)
 	if err := send(Flow{Key: "one more", Parallelism: 1}, true, 0); !errors.Is(err, ErrTooMany) || setFor(e, a, "idle").Parallelism != 0 {
 		t.Errorf("with no idle flow left: %v; the idle one is %+v", err, setFor(e, a, "idle"))
 	}
+	_, err = e.ChangeDestinations(t.Context(), a, DestinationRef{Host: "example.com"}, DestinationChange{Paused: new(true)})
+	must.NoError(t, err)
 }

@@ -138,8 +138,8 @@ type Setting struct {
 	Used        Usage // of Quota; it may lag in periods of one second
 	PinnedQuota bool
 
-	// Expendable lets the setting of an idle flow make space for another. It is for sends that always
-	// bring their flow's limits.
+	// Expendable lets a leader of release 0.5.0 or older drop the setting of an idle flow to make space.
+	// Later releases do that with every setting that a send has made.
 	Expendable bool
 }
 

@@ -171,6 +171,8 @@ var (
 		"Remove the cause, and publish the messages again; the server's log names their requests. Let the application check each item for an error. This ends 24 hours after the last refusal."})
 	QueuePaused = declare(Kind{"queue_paused", Notice, Account, false, "queue", "Queue paused",
 		"Its deliveries start when the queue is resumed."})
+	LimitNear = declare(Kind{"limit_near", Warning, Account, false, "queue", "Near a limit",
+		"Delete those that are no longer needed, before sends with a new name are refused."})
 	JobStalled = declare(Kind{"job_stalled", Warning, Account, false, "job", "Job stalled",
 		"Remove the cause, and the job resumes by itself; or cancel it."})
 	ScheduleLate = declare(Kind{"schedule_late", Warning, Account, false, "schedule", "Schedule late",

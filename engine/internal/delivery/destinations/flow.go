@@ -2,13 +2,11 @@ package destinations
 
 import (
 	"context"
-	"fmt"
 	"sync"
 
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/delivery"
-	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/lane"
 	"github.com/harepost/harepost/engine/state"
 )
@@ -99,7 +97,7 @@ func (c *FlowChanges) Close() {
 }
 
 // Add adds the limits of f to the changes. It locks the account's settings until Close. If expendable
-// is set, a new setting is lane.Setting.Expendable, and may take the place of another such.
+// is set, a new setting is lane.Setting.Expendable.
 func (c *FlowChanges) Add(f *Flow, expendable bool) error {
 	c.lock()
 	set, ok := c.settings[delivery.FlowDestination(f.Key)]
@@ -118,22 +116,11 @@ func (c *FlowChanges) Add(f *Flow, expendable bool) error {
 		c.settings = make(map[uint64]lane.Setting)
 	}
 	if isNew {
-		if err := c.service.checkSettingLimit(c.account, c.created); err == nil {
-			c.created++
-		} else if !expendable || !c.evictNear(set.Destination) {
+		if err := c.makeSpace(set.Destination); err != nil {
 			return err
 		}
 	}
 	c.settings[set.Destination] = set
-	return nil
-}
-
-// checkSettingLimit returns ErrTooMany if the account cannot store another setting. others is the
-// number of new settings that are about to be committed.
-func (s *Service) checkSettingLimit(a account.ID, others int) error {
-	if s.core.State().Directory().CountSettings(a)+others >= s.maxSettings {
-		return fmt.Errorf("%w: an account has at most %d destinations and flows with settings", core.ErrTooMany, s.maxSettings)
-	}
 	return nil
 }
 

@@ -21,6 +21,7 @@ const laneGeneration = 65_536
 type laneCache struct {
 	mu                sync.Mutex
 	current, previous laneNotes
+	uses              uint32 // counts the additions, as a clock that orders the entries by their last use
 }
 
 // A laneNote is an entry of a laneCache.
@@ -93,7 +94,10 @@ func (m *laneCache) get(l state.Lane) (laneNote, bool) {
 
 // use reports whether a lane has an entry, and moves it to the current generation. m.mu must be held.
 func (m *laneCache) use(l state.Lane) bool {
-	if _, ok := m.current.names[l]; ok {
+	if at, ok := m.current.names[l]; ok {
+		if at.usedAt != m.uses {
+			m.stamp(l)
+		}
 		return true
 	}
 	note, ok := m.previous.get(l)
@@ -109,4 +113,19 @@ func (m *laneCache) add(l state.Lane, note laneNote) {
 		m.previous, m.current = m.current, newLaneNotes()
 	}
 	m.current.add(l, note)
+	m.uses++
+	m.stamp(l)
+}
+
+func (m *laneCache) stamp(l state.Lane) {
+	at := m.current.names[l]
+	at.usedAt = m.uses
+	m.current.names[l] = at
+}
+
+// lastUse returns a number that is higher for a lane that was used later, and 0 for one that is not cached.
+func (m *laneCache) lastUse(l state.Lane) uint32 {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return max(m.current.names[l].usedAt, m.previous.names[l].usedAt)
 }

@@ -21,6 +21,7 @@ const chunkBytes = 16 << 10
 // A namePlace is a lane.Name whose text is in a chunk.
 type namePlace struct {
 	chunk, start, end uint32
+	usedAt            uint32 // by laneCache.uses
 	kind              lane.Kind
 }
 
@@ -45,7 +46,7 @@ func (n *laneNotes) add(l state.Lane, note laneNote) {
 	}
 	start := n.chunks[last].Len()
 	n.chunks[last].WriteString(text)
-	n.names[l] = namePlace{uint32(last), uint32(start), uint32(start + len(text)), note.name.Kind}
+	n.names[l] = namePlace{chunk: uint32(last), start: uint32(start), end: uint32(start + len(text)), kind: note.name.Kind}
 	if note.error != (LaneError{}) {
 		n.errors[l] = note.error
 	}

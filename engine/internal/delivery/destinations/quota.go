@@ -2,7 +2,6 @@ package destinations
 
 import (
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/harepost/harepost/engine/internal/stored/protocol"
@@ -43,29 +42,4 @@ func (s *Service) checkStorable(set *lane.Setting) error {
 		return fmt.Errorf("engine: the quota %s is out of bounds", set.Quota)
 	}
 	return s.core.RequireProtocol(protocol.Release0_3, "quota")
-}
-
-// evictionSample is how many settings are examined for one that can make space.
-const evictionSample = 256
-
-// evictNear removes an expendable setting that has no effect at present, and reports whether it
-// found one. Destinations are hashes, so those after near are a random sample.
-func (c *FlowChanges) evictNear(near uint64) bool {
-	s := c.service
-	dir := s.core.State().Directory()
-	sample := dir.SettingsAfter(state.Lane{Account: c.account, Destination: near}, evictionSample)
-	for _, id := range slices.Concat(sample, dir.SettingsAfter(state.Lane{Account: c.account}, evictionSample-len(sample))) {
-		l := state.Lane{Account: c.account, Destination: id}
-		set, _ := dir.Setting(l)
-		if _, changed := c.settings[id]; changed || !set.Expendable || set.Paused || set.Rate != 0 || set.PinnedParallelism || set.PinnedQuota {
-			continue
-		}
-		var d Destination
-		s.addSetting(&d, &set)
-		if _, active := s.inspect().Lane(l); !active && d.QuotaUsed == 0 {
-			c.settings[id] = lane.Setting{Account: c.account, Destination: id, Name: set.Name}
-			return true
-		}
-	}
-	return false
 }

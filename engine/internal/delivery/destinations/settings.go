@@ -85,7 +85,7 @@ func (s *Service) ChangeDestinations(ctx context.Context, a account.ID, ref Dest
 		list = s.urlsTo(a, &ref, hosts)
 	}
 	var changes []core.Change
-	created := 0
+	evictions := FlowChanges{service: s, account: a, settings: make(map[uint64]lane.Setting)}
 	for i := range list {
 		l := state.Lane{Account: a, Destination: list[i].ID}
 		set, ok := s.core.State().Directory().Setting(l)
@@ -101,12 +101,16 @@ func (s *Service) ChangeDestinations(ctx context.Context, a account.ID, ref Dest
 			return nil, err
 		}
 		if !ok {
-			if err := s.checkSettingLimit(a, created); err != nil {
+			// A pause is the emergency brake, so it may exceed the limit, as far as memory stays bounded.
+			mayExceed := set.Paused && s.core.State().Directory().CountSettings(a) < 2*s.maxSettings
+			if err := evictions.makeSpace(set.Destination); err != nil && !mayExceed {
 				return nil, err
 			}
-			created++
 		}
 		changes = append(changes, core.Change{Cmd: command.AppendPutLane(nil, &set), Entry: describe(&old, &set)})
+	}
+	for _, idle := range evictions.settings {
+		changes = append(changes, core.Change{Cmd: command.AppendPutLane(nil, &idle)})
 	}
 	if err := s.core.SubmitChanges(ctx, term, changes).Err; err != nil {
 		return nil, err

@@ -214,7 +214,12 @@ func (r *endpointReport) addFiltered(f *filtered) {
 		Cause: r.name + " has a filter that has dropped " + countText(f.count, maxFiltered, "recent message", "recent messages") + " and passed none."})
 }
 
-func causeText(c *customer.Cause) string { return cmp.Or(c.Text, c.Code) }
+func causeText(c *customer.Cause) string {
+	if c == nil {
+		return "its attempts are no longer stored"
+	}
+	return cmp.Or(c.Text, c.Code)
+}
 
 func waitingText(n int64) string {
 	if n == 0 {

@@ -53,12 +53,16 @@ func (s *Service) presentHealth(a account.ID, ep *fanout.Endpoint) (h customer.H
 	var streak state.AttemptStreak
 	var line inorder.Line
 	var blocked *block
+	var storedFrom delivery.ID
 	err = s.core.Read(func(st *state.State) error {
 		if streak, err = st.History().Streak(a, ep.App, ep.ID, now.Add(-lookBack), until); err == nil {
 			line, err = st.OrderOfEndpoint(a, ep.ID)
 		}
 		if err == nil {
 			blocked, err = blockOf(st, a, ep, &line)
+		}
+		if err == nil && len(streak.Failures) == 0 && streak.LastSuccess.IsZero() {
+			storedFrom, err = st.History().CompleteFrom(a)
 		}
 		return err
 	})
@@ -83,6 +87,9 @@ func (s *Service) presentHealth(a account.ID, ep *fanout.Endpoint) (h customer.H
 	if h.Blocked = blocked != nil; h.Blocked {
 		h.Cause, h.BlockedSince = blocked.cause, blocked.since
 	}
+	// Retention may have dropped all attempts of an endpoint that is still dead.
+	runStart, lastFailure := s.stats.FailingSince(a, ep.ID, now)
+	isDropped := lastFailure.Before(now) && lastFailure.Before(storedFrom.Time()) && (now.Sub(lastFailure) < day || h.Waiting > 0)
 	switch isRecent := now.Sub(lastRequest) < day; {
 	case ep.Disabled:
 		h.State, h.DisabledByServer = customer.Disabled, ep.DisabledReason != ""
@@ -95,6 +102,8 @@ func (s *Service) presentHealth(a account.ID, ep *fanout.Endpoint) (h customer.H
 		if stored := ep.FailingSince; streak.LastSuccess.IsZero() && !stored.IsZero() && stored.Before(now.Add(-lookBack)) {
 			h.FailingSince = stored
 		}
+	case isDropped:
+		h.State, h.FailingSince = customer.Failing, runStart
 	case isRecent:
 		h.State = customer.Healthy
 	default:

@@ -17,6 +17,12 @@ func (s *Service) Report(survey *condition.Survey) error {
 		for i := range list {
 			report(survey, a, &list[i])
 		}
+		if len(list) >= queue.MaxPerAccount*4/5 { // sends create them, and nothing deletes them
+			survey.Add(condition.Condition{
+				Kind: condition.LimitNear, Subject: condition.Subject{Type: condition.OfAccount, ID: a.String(), Account: uint64(a)}, Count: int64(len(list)),
+				Cause: fmt.Sprintf("The account has %d of at most %d queues.", len(list), queue.MaxPerAccount), Command: condition.Command("queues list"),
+			})
+		}
 		if err != nil {
 			failure = fmt.Errorf("read the queues of %s: %w", a, err)
 		}
