@@ -23,7 +23,10 @@ func TestPausedDestinationIsListedAndCountsAgainstLimit(t *testing.T) {
 	if err != nil || len(list) != 1 || list[0].Name.Host() != coretest.Target.Host || list[0].Pending != 1 {
 		t.Errorf("paused destinations: %+v, %v; want the target with 1 pending", list, err)
 	}
-	if _, err := s.ChangeDestinations(t.Context(), a, DestinationRef{FlowKey: "k"}, pause); !errors.Is(err, core.ErrTooMany) {
+	if _, err := s.ChangeDestinations(t.Context(), a, DestinationRef{FlowKey: "k"}, DestinationChange{Rate: new(1.0)}); !errors.Is(err, core.ErrTooMany) {
 		t.Errorf("setting above the limit: %v, want ErrTooMany", err)
+	}
+	if _, err := s.ChangeDestinations(t.Context(), a, DestinationRef{FlowKey: "k"}, pause); err != nil {
+		t.Errorf("pause above the limit: %v", err)
 	}
 }
