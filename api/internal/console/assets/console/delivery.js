@@ -62,14 +62,17 @@ export async function deliveryView({ params, signal }) {
   let request;
   let shownAttempts = attemptsPerPage;
   let wasPending = false;
+  // updated_at has whole seconds, so it misses a second change from this page.
+  let ownChanges = 0;
 
   // The payload can be large, so it is read again only when the target or headers may have changed.
   async function load() {
     let delivery = request && await api.get(route);
-    if (!request || delivery.updated_at !== request.updated_at) {
+    if (!request || delivery.updated_at !== request.updated_at || request.afterChanges !== ownChanges) {
+      const afterChanges = ownChanges;
       const include = session.payloads ? "payload" : null;
       delivery = await api.get(route, { include }).catch(explainMissing);
-      request = { ...delivery, content: readBody(delivery.body, delivery.body_encoding) };
+      request = { ...delivery, afterChanges, content: readBody(delivery.body, delivery.body_encoding) };
     }
     return withOrder(await withQuota(delivery));
   }
@@ -88,7 +91,10 @@ export async function deliveryView({ params, signal }) {
     if (isPending(delivery)) {
       wasPending = true;
       return [
-        changeButtons({ ...delivery, headers: request.headers }, refresh),
+        changeButtons({ ...delivery, headers: request.headers }, () => {
+          ownChanges++;
+          return refresh();
+        }),
         may("full") && button("Cancel delivery", () => cancel(route).then(refresh), { class: "danger" }),
       ];
     }
