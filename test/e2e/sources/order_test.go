@@ -138,7 +138,11 @@ func TestOrderHoldsThroughKillsAndChangesOfLeader(t *testing.T) {
 			return err == nil && info.NumAckPending > 0, err
 		})
 		fault(old.Server)
-		leader().run("accounts set shop --resume", 0)
+		until(t, "the account is resumed", func() (bool, any) { // a new leader may respond with 503 at first
+			cmd := leader().command("accounts set shop --resume")
+			output, err := cmd.CombinedOutput()
+			return err == nil, string(output)
+		})
 		s.check()
 		b.awaitEmpty()
 	}

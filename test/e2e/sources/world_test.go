@@ -161,11 +161,17 @@ func (n *node) awaitIdle() {
 	})
 }
 
+// command returns a command of the operator.
+func (n *node) command(line string) *exec.Cmd {
+	cmd := exec.CommandContext(n.t.Context(), harnesstest.Program(n.t), strings.Fields(line)...)
+	cmd.Env = append(harness.Environment(), "HAREPOST_URL="+n.URL(), "HAREPOST_ADMIN_TOKEN="+adminToken)
+	return cmd
+}
+
 // run runs a command as the operator, and checks its exit status and parts of its output.
 func (n *node) run(line string, status int, parts ...string) string {
 	n.t.Helper()
-	cmd := exec.CommandContext(n.t.Context(), harnesstest.Program(n.t), strings.Fields(line)...)
-	cmd.Env = append(harness.Environment(), "HAREPOST_URL="+n.URL(), "HAREPOST_ADMIN_TOKEN="+adminToken)
+	cmd := n.command(line)
 	output, _ := cmd.CombinedOutput()
 	for _, part := range append(parts, "") {
 		if cmd.ProcessState.ExitCode() != status || !strings.Contains(string(output), part) {
