@@ -1,7 +1,10 @@
 package retention
 
 import (
+	"encoding/json"
 	"errors"
+	"log/slog"
+	"strings"
 	"testing"
 	"time"
 
@@ -12,6 +15,7 @@ import (
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/coretest"
 	"github.com/harepost/harepost/engine/internal/stored/protocol"
+	"github.com/harepost/harepost/test/must"
 )
 
 // kept returns what is stored of a message: "all", "row" or "nothing".
@@ -43,6 +47,31 @@ func TestDropExpiredDropsPayloadsAndThenMessages(t *testing.T) {
 	}
 	if n := coretest.State(c).Applied() - before; n != 2 {
 		t.Errorf("%d commands, want one for each pass that dropped data", n)
+	}
+}
+
+// Pending messages cut the dropped history into many small ranges, each of which Pebble estimates as a block.
+func TestDroppedBytesAreNoMoreThanTheStoreHas(t *testing.T) {
+	c := coretest.New(t)
+	s, a := New(c, Periods{Messages: time.Hour}), coretest.NewAccount(t, c)
+	for range 1000 {
+		coretest.Advance(c, time.Second)
+		coretest.AcceptMessage(t, c, a, nil, "x")
+		coretest.AcceptMessage(t, c, a, nil, "x", fanout.ID{1})
+	}
+	st := coretest.State(c)
+	must.NoError(t, st.Flush())
+	var log strings.Builder
+	c.Logger = slog.New(slog.NewJSONHandler(&log, nil))
+	stored := st.DiskBytes()
+	coretest.Advance(c, 3*time.Hour)
+	must.NoError(t, s.dropExpiredHistory(t.Context(), st, c.Now()))
+	var line struct {
+		Bytes int64 `json:"bytes_about"`
+	}
+	must.NoError(t, json.Unmarshal([]byte(log.String()), &line))
+	if line.Bytes == 0 || line.Bytes > stored {
+		t.Errorf("%d bytes are said to be dropped, of %d", line.Bytes, stored)
 	}
 }
 
