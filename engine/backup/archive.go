@@ -43,7 +43,6 @@ const (
 	sumsName     = "SHA256SUMS"
 
 	maxManifestBytes = 64 << 10
-	maxSumsBytes     = 64 << 20
 )
 
 // A Manifest describes a backup.
@@ -360,9 +359,13 @@ func validName(name string) bool {
 	return len(file) <= 255
 }
 
+// The limit of SHA256SUMS grows with the files that were read. A line with the longest valid name is below
+// maxSumsLineBytes. The spare lines let check name a missing file.
+const maxSumsLineBytes, spareSumsLines = 512, 1 << 17
+
 // check compares SHA256SUMS with the files that were read.
 func (r *reader) check(h *tar.Header) error {
-	b, err := r.readAll(h, maxSumsBytes)
+	b, err := r.readAll(h, int64(len(r.sums)+spareSumsLines)*maxSumsLineBytes)
 	if err != nil {
 		return err
 	}

@@ -5,11 +5,14 @@ import (
 	"bufio"
 	"bytes"
 	"errors"
+	"fmt"
 	"io"
 	"math/rand/v2"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/harepost/harepost/test/harnesstest"
 )
 
 func sample(t testing.TB) []byte {
@@ -243,5 +246,24 @@ func TestReadReportsPadding(t *testing.T) {
 		if err != nil || seen.Padding != int64(n) {
 			t.Errorf("%d zeros: %d, %v", n, seen.Padding, err)
 		}
+	}
+}
+
+// Long names stand in for the 800,000 files of a store of 1.6 TB.
+func TestBackupWithOver64MiBOfChecksumsIsRead(t *testing.T) {
+	harnesstest.Long(t)
+	const files = 210_000
+	in, out := io.Pipe()
+	defer in.Close()
+	go func() {
+		buffered := bufio.NewWriterSize(out, 1<<20)
+		w, err := NewWriter(buffered, Manifest{})
+		for i := 0; i < files && err == nil; i++ {
+			err = w.Add(fmt.Sprintf("state/%0255d", i), 0, nil)
+		}
+		out.CloseWithError(errors.Join(err, w.Close(), buffered.Flush()))
+	}()
+	if summary, err := Read(in, nil); err != nil || summary.Files != files {
+		t.Errorf("read %d files: %v", summary.Files, err)
 	}
 }
