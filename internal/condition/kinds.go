@@ -120,13 +120,15 @@ var (
 	TwoServersActive = declare(Kind{"two_servers_active", Error, OperatorOnly, false, "backup", "Two servers deliver",
 		"Stop the server that should not deliver; this error ends within two minutes. Delete its backup timeline once you need nothing that it has accepted. If both should deliver, give one another --backup-to."})
 	BackupsVanished = declare(Kind{"backups_vanished", Warning, OperatorOnly, false, "backup", "Backups vanished",
-		"If the target's disk was unmounted, the new backups may be on the server's own disk: delete them, and mount it again. Otherwise find what has deleted the backup, such as a lifecycle rule. This warning ends after 24 hours."})
+		"If the target's disk was unmounted, the new backups may be on the server's own disk: delete them, and mount it again. Otherwise find what has deleted the file, such as a lifecycle rule. This warning ends after 24 hours."})
 	LineageSplit = declare(Kind{"backup_lineage_split", Warning, OperatorOnly, false, "backup", "Two servers, one history",
 		"Find the other server, and stop it unless both should deliver. Delete the former backup timeline when no restore needs it."})
 	LineageOutlived = declare(Kind{"backup_lineage_outlived", Warning, OperatorOnly, false, "backup", "Old backups stay",
 		"Delete the backup timeline, unless a restore may still need it."})
 	DeletedBackupsStay = declare(Kind{"backup_versions_stay", Notice, OperatorOnly, false, "backup", "Deleted backups stay",
 		"Unless that is intended, add the lifecycle rule, or start the server with --backup-delete-versions."})
+	BackupsLarge = declare(Kind{"backups_large", Notice, OperatorOnly, false, "backup", "Nightly backups are large",
+		"Unless a script or an alert needs a full backup each night, start the server with --backup-schedule auto."})
 	BackupsUnencrypted = declare(Kind{"backups_unencrypted", Notice, OperatorOnly, false, "backup", "Backups not encrypted",
 		"Keep the target private, or start the server with --encryption-key-file."})
 	BackupsBesideData = declare(Kind{"backups_beside_data", Notice, OperatorOnly, false, "backup", "Backups not kept apart",

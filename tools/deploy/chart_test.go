@@ -340,6 +340,13 @@ func TestChartLimitsRulesToTheRelease(t *testing.T) {
 	equal(t, "rules", got, want)
 }
 
+func TestChartAcceptsTheScheduleAuto(t *testing.T) {
+	needHelm(t)
+	if out, err := helm(t, "template", "--set", "backup.to=s3://backups,backup.schedule=auto"); err != nil || !strings.Contains(string(out), `"auto"`) {
+		t.Errorf("%v: %s", err, out)
+	}
+}
+
 func TestChartRefusesWrongValuesWithAdvice(t *testing.T) {
 	needHelm(t)
 	for values, want := range map[string]string{

@@ -125,6 +125,7 @@ backup:
   # s3://bucket/prefix, or a directory. Empty: no backups.
   to: ""
   # Five cron fields or a name such as @daily, in UTC unless CRON_TZ=ZONE comes first.
+  # Or auto, which skips a night while the continuous backup suffices.
   schedule: "0 3 * * *"
   # The newest backups, and the newest of each of that many days and weeks.
   keepLast: 3

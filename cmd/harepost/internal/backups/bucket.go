@@ -9,6 +9,9 @@ import (
 	"github.com/minio/minio-go/v7"
 )
 
+// pageFiles is the number of files in one response to a listing.
+const pageFiles = 1000
+
 // A bucket is a Target on an S3 server.
 type bucket struct {
 	*bucketClient
@@ -39,16 +42,25 @@ func (b *bucket) splitLast() (Target, string) {
 	return &bucket{bucketClient: b.bucketClient, prefix: strings.TrimSuffix(prefix, "/"), query: b.query}, name
 }
 
-func (b *bucket) list(ctx context.Context, folder, prefix string) (files []file, _ error) {
+func (b *bucket) list(ctx context.Context, folder string, names span) (files []file, _ error) {
 	start := b.keyPrefix(folder)
+	options := minio.ListObjectsOptions{Prefix: start + names.prefix, MaxKeys: min(names.limit, pageFiles)}
+	if names.after != "" {
+		options.StartAfter = start + names.after
+	}
 	err := b.do(ctx, func(s *session) error {
 		files = nil // discard the result of an earlier try
-		for o := range s.ListObjectsIter(ctx, b.name, minio.ListObjectsOptions{Prefix: start + prefix}) {
+		for o := range s.ListObjectsIter(ctx, b.name, options) {
 			if o.Err != nil {
 				return o.Err
 			}
 			name, isFolder := strings.CutSuffix(strings.TrimPrefix(o.Key, start), "/")
-			files = append(files, file{name, o.Size, isFolder})
+			if !names.has(name) { // some services ignore StartAfter
+				continue
+			}
+			if files = append(files, file{name, o.Size, isFolder}); len(files) == names.limit {
+				break
+			}
 		}
 		return nil
 	})

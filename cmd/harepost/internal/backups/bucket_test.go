@@ -1,10 +1,12 @@
 package backups
 
 import (
+	"crypto/md5"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
+	"log/slog"
 	"net/http"
 	"os"
 	"runtime"
@@ -15,6 +17,7 @@ import (
 	"github.com/minio/minio-go/v7"
 
 	"github.com/harepost/harepost/test/cmdtest"
+	"github.com/harepost/harepost/test/harnesstest"
 	"github.com/harepost/harepost/test/must"
 )
 
@@ -188,5 +191,26 @@ func TestFullBackupIsNotWrittenIfItsNameExists(t *testing.T) {
 	for _, target := range []Target{directory(t.TempDir()), new(mockBucket).start(t, "")} {
 		must.NoError(t, putString(t, target, "x", ""))
 		must.Equal(t, "the error", target.put(t.Context(), "x", 1, func(io.Writer) error { return errors.New("written") }), fs.ErrExist)
+	}
+}
+
+func TestLargeBackupContinuesItsUploadAfterARequestHasFailed(t *testing.T) {
+	harnesstest.Long(t)
+	for _, request := range []string{"PUT .*partNumber=2", "POST .*uploadId"} {
+		m, refuse, refused := new(mockBucket), refusing(request, 503, "SlowDown"), 0
+		m.refuse = func(r *http.Request) (status int, code string) {
+			if status, code = refuse(r); status == 0 || refused == requestTries {
+				return 0, ""
+			}
+			refused++
+			return status, code
+		}
+		b, content := m.start(t, ""), twoParts()
+		r := run{writer: &writer{Scheduler: New(Options{Logger: slog.New(slog.DiscardHandler)})}}
+		size := int64(len(content))
+		must.NoError(t, b.put(r.withRetries(t.Context(), size), "x", size, func(w io.Writer) error { _, err := io.WriteString(w, content); return err }))
+		m.takeRequests()
+		stored, _ := m.current("a/b/x")
+		must.Equal(t, "the refusals, the bytes and the parts", []any{refused, len(stored.data), len(stored.sums) / md5.Size}, []any{requestTries, len(content), 2})
 	}
 }

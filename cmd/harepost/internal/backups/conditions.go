@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/cmd/harepost/internal/datadir"
+	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 	"github.com/harepost/harepost/internal/condition"
 	"github.com/harepost/harepost/internal/osfile"
 	"github.com/harepost/harepost/internal/phrase"
@@ -29,7 +30,7 @@ const (
 // ReportConditions is the condition.Reporter of the leader.
 func (s *Scheduler) ReportConditions(survey *condition.Survey) error {
 	s.mu.Lock()
-	p, lost := s.progress, s.loss
+	p, lost, gap := s.progress, s.loss, s.gap
 	s.mu.Unlock()
 	if !p.isLeader {
 		return nil
@@ -44,24 +45,24 @@ func (s *Scheduler) ReportConditions(survey *condition.Survey) error {
 		since = survey.Now.Add(-late)
 	}
 	now := condition.Command("backup --now")
-	switch err, isOverdue := cmp.Or(p.failure, p.contested, p.blocked), p.overdue(survey.Now) > maxDelay; {
+	switch err, isOverdue := cmp.Or(p.failure, p.contested, p.blocked), p.overdue(survey.Now) > maxDelay && !p.isAdvancing(); {
 	case isOverdue && err != nil:
 		add(condition.BackupOverdue, "", since, now, "The scheduled backup is over two hours late: %.500s.", err)
 	case isOverdue:
-		add(condition.BackupOverdue, "", since, now, "The scheduled backup is over two hours late, and still running.")
+		add(condition.BackupOverdue, "", since, now, "The scheduled backup is over two hours late, and has not finished.")
 	case err != nil:
 		add(condition.BackupFailing, "", since, now, "The last backup had an error: %.500s.", err)
 	}
 	// Until the first backup exists, the conditions about that backup suffice, and the log is not
 	// reported.
 	if s.LogInterval > 0 && (p.lastIndex > 0 || p.known == nil) && time.Since(p.wholeAt) > s.LogInterval+maxLogDelay {
-		since, cause := p.wholeUntil(survey.Now), "the uploads hang, or are slower than the log grows"
+		since, command, cause := p.wholeUntil(survey.Now), "", "the uploads hang, or are slower than the log grows"
 		if p.parts.err != nil {
 			cause = p.parts.err.Error()
 		} else if p.lacksBase() {
-			cause = "the continuous backup has a gap, and waits for a full backup"
+			command, cause = now, "the continuous backup has a gap, and waits for a full backup"
 		}
-		add(condition.LogBehind, "", since, "", "The backup target lacks the data since %s: %.500s.", since.Format(time.RFC3339), cause)
+		add(condition.LogBehind, "", since, command, "The backup target lacks the data since %s: %.500s.", since.Format(time.RFC3339), cause)
 	}
 	target := s.Target.Locate(storePrefix + p.storeID)
 	if s.awaitsRestore() {
@@ -90,6 +91,12 @@ func (s *Scheduler) ReportConditions(survey *condition.Survey) error {
 	}
 	if lost.backup != "" && p.known != nil && survey.Now.Sub(lost.at) < noticeTime {
 		add(condition.BackupsVanished, "", lost.at, "", "The backup %s has vanished from the target, and the server replaces it.", s.Target.Locate(lost.backup))
+	} else if gap.folder != "" && survey.Now.Sub(gap.foundAt) < noticeTime {
+		outcome := "A newer full backup has the data."
+		if p.lacksBase() {
+			outcome = "A restore ends there until the next full backup."
+		}
+		add(condition.BackupsVanished, "", gap.foundAt, "", "The continuous backup in %s has lost its part after %s. %s", gap.folder, gap.wholeUntil.Format(time.RFC3339), outcome)
 	}
 	for _, o := range p.outlived {
 		if o.ID == p.otherActive { // its server still runs, and only has a clock that is behind
@@ -105,11 +112,26 @@ func (s *Scheduler) ReportConditions(survey *condition.Survey) error {
 	if s.exposure != "" {
 		add(condition.BackupsBesideData, "", time.Time{}, "", "The backups in %s %s.", s.Target.Locate(""), s.exposure)
 	}
+	if s.wouldGainByAuto(p.last) {
+		add(condition.BackupsLarge, "", time.Time{}, "", "Each night the server uploads a full backup of %s, and downloads it again to check it.", terminal.BytesText(p.last.bytes))
+	}
 	if !s.IsEncrypted {
 		add(condition.BackupsUnencrypted, "", time.Time{}, "",
 			"The backups are not encrypted. They hold all payloads and signing secrets, and customers' OAuth2 secrets and private keys.")
 	}
 	return nil
+}
+
+// stagedPerHour is a low estimate of how many bytes are scrubbed and checked in an hour. These steps come
+// before a backup's upload, and report no progress.
+const stagedPerHour = 50 << 30
+
+// isAdvancing reports whether a healthy backup is running, which is not overdue however long it takes.
+// A backup that began over a day late does not count, because a server that keeps restarting never
+// finishes one.
+func (p *progress) isAdvancing() bool {
+	maxSilence := maxDelay + time.Duration(p.last.bytes/stagedPerHour)*time.Hour
+	return p.running && p.failure == nil && p.beganAt.Sub(p.dueAt) < maxLateness && time.Since(p.advancedAt) < maxSilence
 }
 
 // exposureOf returns why a target would not survive the loss of the data directory's disk or machine,

@@ -9,7 +9,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
-	"strings"
+	"slices"
 
 	"github.com/harepost/harepost/cmd/harepost/internal/datadir"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
@@ -26,22 +26,46 @@ func (d directory) Locate(name string) string {
 	return filepath.Join(string(d), filepath.FromSlash(name))
 }
 
-func (d directory) list(_ context.Context, folder, prefix string) (files []file, _ error) {
-	entries, err := os.ReadDir(d.Locate(folder))
+func (d directory) list(_ context.Context, folder string, names span) (files []file, _ error) {
+	found, err := readNames(d.Locate(folder), names)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
-	for _, e := range entries {
-		if !strings.HasPrefix(e.Name(), prefix) {
-			continue
+	for _, name := range found {
+		if len(files) == names.limit && names.limit > 0 {
+			break
 		}
-		if info, err := os.Stat(d.Locate(path.Join(folder, e.Name()))); err == nil {
-			files = append(files, file{e.Name(), info.Size(), info.IsDir()})
+		if info, err := os.Stat(d.Locate(path.Join(folder, name))); err == nil {
+			files = append(files, file{name, info.Size(), info.IsDir()})
 		} else if !errors.Is(err, fs.ErrNotExist) {
 			return nil, datadir.ExplainDenied(err)
 		}
 	}
 	return files, datadir.ExplainDenied(err)
+}
+
+// readNames returns the sorted names of a span in dir. With a limit, it holds only a few times that many
+// names. It returns more than the limit, to replace files that are deleted meanwhile.
+func readNames(dir string, names span) (found []string, _ error) {
+	f, err := os.Open(dir)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	for err == nil {
+		var batch []string
+		batch, err = f.Readdirnames(pageFiles)
+		found = append(found, slices.DeleteFunc(batch, func(name string) bool { return !names.has(name) })...)
+		if names.limit > 0 && len(found) > 4*names.limit {
+			slices.Sort(found)
+			found = slices.Delete(found, 2*names.limit, len(found))
+		}
+	}
+	if err != io.EOF {
+		return nil, err
+	}
+	slices.Sort(found)
+	return found, nil
 }
 
 func (d directory) put(_ context.Context, name string, size int64, write func(io.Writer) error) error {
@@ -146,7 +170,7 @@ func (d directory) remove(_ context.Context, name string) error {
 }
 
 func (d directory) removeUnfinished(ctx context.Context, folder string) error {
-	files, err := d.list(ctx, folder, unfinishedPrefix)
+	files, err := d.list(ctx, folder, span{prefix: unfinishedPrefix})
 	for _, f := range files {
 		err = errors.Join(err, d.remove(ctx, path.Join(folder, f.name)))
 	}

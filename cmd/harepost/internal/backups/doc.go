@@ -24,11 +24,11 @@
 // deletes a backup only after it has verified a newer backup, and only while no other server appears to
 // write to the lineage. On the leader, [Scheduler.Run] starts three goroutines: one makes backups, one
 // ships the log, and one writes heartbeats. A heartbeat is an empty file that shows that a server is
-// running.
+// running. Between backups, the first goroutine also watches the shipped log for gaps; see watch.go.
 //
 // Servers detect each other by watching for new heartbeats, and not by comparing clocks. Another server
 // counts as running once two new heartbeats from it have appeared. A second server in the same lineage
 // is also detected if it has shipped a log entry that this server does not have. A deposed leader of
 // the same cluster causes neither sign. The drawback is a wait of 22 s before a restored server becomes
-// active, and before a new leader deletes old backups; see takeover.go.
+// active, before a replaced server starts again, and before a new leader deletes old backups; see takeover.go.
 package backups

@@ -53,7 +53,7 @@ var beatName = regexp.MustCompile(`^(` + idPattern + `)-([0-9a-f]{8})-\d+-(\d{8}
 
 func readBeats(ctx context.Context, t Target, storeFolder string) (beats []beat, _ error) {
 	folder := path.Join(storeFolder, aliveFolder)
-	files, err := t.list(ctx, folder, "")
+	files, err := t.list(ctx, folder, span{})
 	if err != nil {
 		return nil, fmt.Errorf("list %s: %w", t.Locate(folder), err)
 	}

@@ -114,12 +114,19 @@ type history struct {
 // readEnd lists the lineage's parts and reads the log index of its newest checked backup. Together they
 // show where the lineage's data ends.
 func (h *history) readEnd(ctx context.Context, t Target) (err error) {
-	if h.parts, err = readParts(ctx, t, h.series.folder); err != nil || len(h.series.checked()) == 0 {
-		return err
+	if h.parts, err = readParts(ctx, t, h.series.folder); err == nil {
+		h.backupIndex, err = readLastIndex(ctx, t, h.series)
 	}
-	m, err := readMark(ctx, t, h.series.checked()[0])
-	h.backupIndex = m.Index
 	return err
+}
+
+// readLastIndex returns the log index of the newest checked backup, or 0 if there is none.
+func readLastIndex(ctx context.Context, t Target, s series) (uint64, error) {
+	if len(s.checked()) == 0 {
+		return 0, nil
+	}
+	m, err := readMark(ctx, t, s.checked()[0])
+	return m.Index, err
 }
 
 // tip returns the end of the shipped log.
@@ -164,7 +171,7 @@ type store struct {
 
 // readStore reads the lineages in a store's folder. It does not list their shipped logs; readEnds does.
 func readStore(ctx context.Context, t Target, folder string) (*store, error) {
-	files, err := t.list(ctx, folder, lineagePrefix)
+	files, err := t.list(ctx, folder, span{prefix: lineagePrefix})
 	if err != nil {
 		return nil, fmt.Errorf("list %s: %w", t.Locate(folder), err)
 	}
@@ -246,7 +253,7 @@ func (s *store) backups() (all []entry) {
 // readStores returns the stores that have backups. If the target is itself a store's folder, the result
 // includes that store.
 func readStores(ctx context.Context, t Target) (stores []*store, _ error) {
-	files, err := t.list(ctx, "", storePrefix)
+	files, err := t.list(ctx, "", span{prefix: storePrefix})
 	if err != nil {
 		return nil, fmt.Errorf("list %s: %w", t.Locate(""), err)
 	}

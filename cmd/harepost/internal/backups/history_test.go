@@ -218,3 +218,31 @@ func TestOutlivedLineageIsNamedUntilItIsDeleted(t *testing.T) {
 		must.Equal(t, "the lineages, and the refusal of the last", []any{len(store.Lineages()), err != nil}, []any{1, true})
 	})
 }
+
+func TestRestoreToATimeBeforeItsLineageBeganStatesTheTrueEnd(t *testing.T) {
+	for name, isCopy := range map[string]bool{"took over": false, "activated later": true} {
+		t.Run(name, func(t *testing.T) {
+			withThreeBackups(t, func(t *testing.T, first *server, _ string) {
+				first.ship("a")
+				branch := first.Now()
+				d, _ := first.restore(Want{Before: branch})
+				first.ship("b")
+				wanted := first.Now()
+				first.stop()
+				if !isCopy {
+					d, _ = first.restore(Want{Before: branch})
+				}
+				second := first.startBeside(d)
+				pass(30 * time.Second)
+				second.ship("c")
+
+				l := second.expectRestore(Want{Lineage: second.Current().ID, Before: wanted}, "a")
+				must.Equal(t, "the end, and whether the other timeline is named", []any{l.Until.Equal(d.lineage.DataUntil), strings.Contains(l.Gap, "--lineage first has the data")},
+					[]any{true, true})
+				must.Equal(t, "the gap there", second.expectRestore(Want{Lineage: firstID, Before: wanted}, "a b").Gap, "")
+				must.Equal(t, "the gap at the branch", second.expectRestore(Want{Lineage: second.Current().ID, Before: l.Until.Add(time.Millisecond)}, "a").Gap, "")
+				must.Equal(t, "the gap later", second.expectRestore(Want{Lineage: second.Current().ID, Before: second.Now()}, "a c").Gap, "")
+			})
+		})
+	}
+}

@@ -10,12 +10,17 @@ import (
 // Keep is the retention policy for backups. A backup is kept if any of the rules keeps it.
 //
 // Only days and weeks that have a backup count. So the passing of time alone deletes nothing, and a new
-// backup, whatever its date, displaces at most one daily and one weekly backup.
+// backup, whatever its date, displaces at most one daily and one weekly backup, or a week of daily
+// backups if it follows skipped nights.
 type Keep struct {
 	Last  int // this many newest backups, and this many newest scheduled (not requested) backups
 	Days  int // the newest backup of each day, for this many days
 	Weeks int // the newest backup of each week, for this many weeks; a week begins on Monday
 	Logs  int // this many newest scheduled backups, with the shipped log after them; at least 1
+
+	// SkipsNights means that the schedule is auto; see auto.go. A backup then also counts for the nights
+	// that were skipped after it.
+	SkipsNights bool
 }
 
 // notAfterNewest returns checked without the backups that are dated later than the most recently made
@@ -55,16 +60,39 @@ func (k Keep) surplus(checked []entry, schedule *cron.Expression) []entry {
 		}
 	}
 	slices.SortStableFunc(past, func(a, b entry) int { return b.time.Compare(a.time) })
-	keepEach := func(count int, periodOf func(time.Time) (year, number int)) {
+	daily, weekly := past, past
+	if k.SkipsNights {
+		// The first of the k.Days nights belongs to the last backup before the second.
+		daily = past[:min(countWithin(past, k.Days-2, maxNights, schedule)+1, len(past))]
+		// A weekly backup must not outlive k.Weeks by the next prune, which may be maxNights away. The
+		// newest backups of two consecutive weeks are up to 13 nights apart.
+		weekly = past[:countWithin(past, 7*k.Weeks-maxNights, 13, schedule)]
+	}
+	keepEach := func(list []entry, count int, periodOf func(time.Time) (year, number int)) {
 		seen := make(map[[2]int]bool)
-		for _, e := range past {
+		for _, e := range list {
 			year, number := periodOf(e.time.In(schedule.Zone()))
 			if period := [2]int{year, number}; !seen[period] && len(seen) < count {
 				seen[period], kept[e.name] = true, true
 			}
 		}
 	}
-	keepEach(k.Days, func(t time.Time) (int, int) { return t.Year(), t.YearDay() })
-	keepEach(k.Weeks, time.Time.ISOWeek)
+	keepEach(daily, k.Days, func(t time.Time) (int, int) { return t.Year(), t.YearDay() })
+	keepEach(weekly, k.Weeks, time.Time.ISOWeek)
 	return slices.DeleteFunc(past, func(e entry) bool { return kept[e.name] })
+}
+
+// countWithin returns how many of the backups are at most maxAge nights older than the first. They are
+// sorted by time, newest first. See countNights for maxGap.
+func countWithin(past []entry, maxAge, maxGap int, schedule *cron.Expression) int {
+	age := 0
+	for i, e := range past {
+		if i > 0 {
+			age += countNights(e.time, past[i-1].time, maxGap, schedule)
+		}
+		if age > maxAge {
+			return i
+		}
+	}
+	return len(past)
 }

@@ -111,23 +111,51 @@ func (p *part) decode(decoder *zstd.Decoder, stored []byte) (h partHeader, comma
 	return h, commands, nil
 }
 
-// readParts lists the parts of a lineage, sorted by the index of their last entry.
-func readParts(ctx context.Context, t Target, lineageFolder string) (parts []part, _ error) {
-	folder := path.Join(lineageFolder, logFolder)
-	files, err := t.list(ctx, folder, "")
+// A pager lists the parts of a lineage a page at a time, in the order of their first entries. A week's
+// log has over 100,000 parts, whose names a server must not hold all at once.
+type pager struct {
+	target Target
+	folder string // the lineage's log folder
+	after  string // the next page begins after this name
+	isDone bool
+}
+
+// bulkFiles is the size of a page for a reader that needs all parts. A directory is read whole for each page.
+const bulkFiles = 10 * pageFiles
+
+// newPager returns a pager whose first part begins at the log index from, or later.
+func newPager(t Target, lineageFolder string, from uint64) pager {
+	return pager{target: t, folder: path.Join(lineageFolder, logFolder), after: fmt.Sprintf("%012d", from)}
+}
+
+// next returns the parts among the next limit files, or among all remaining files if limit is 0.
+func (p *pager) next(ctx context.Context, limit int) (parts []part, _ error) {
+	files, err := p.target.list(ctx, p.folder, span{after: p.after, limit: limit})
 	if err != nil {
-		return nil, fmt.Errorf("list %s: %w", t.Locate(folder), err)
+		return nil, fmt.Errorf("list %s: %w", p.target.Locate(p.folder), err)
 	}
 	for _, f := range files {
+		p.after = max(p.after, f.name)
 		if m := partName.FindStringSubmatch(f.name); m != nil && !f.isFolder {
 			at, _ := time.Parse(timeLayout, m[5]) // it is only shown
-			parts = append(parts, part{path.Join(folder, f.name), parsePoint(m[1:]), parsePoint(m[3:]), at, m[6], f.bytes})
+			parts = append(parts, part{path.Join(p.folder, f.name), parsePoint(m[1:]), parsePoint(m[3:]), at, m[6], f.bytes})
 		}
 	}
-	slices.SortFunc(parts, func(a, b part) int {
-		return cmp.Or(cmp.Compare(a.last.index, b.last.index), cmp.Compare(a.after.index, b.after.index), a.time.Compare(b.time))
-	})
+	p.isDone = limit == 0 || len(files) < limit
 	return parts, nil
+}
+
+// readParts lists all parts of a lineage, sorted by byEnd.
+func readParts(ctx context.Context, t Target, lineageFolder string) ([]part, error) {
+	all := newPager(t, lineageFolder, 0)
+	parts, err := all.next(ctx, 0)
+	slices.SortFunc(parts, byEnd)
+	return parts, err
+}
+
+// byEnd orders parts by the index of their last entry.
+func byEnd(a, b part) int {
+	return cmp.Or(cmp.Compare(a.last.index, b.last.index), cmp.Compare(a.after.index, b.after.index), a.time.Compare(b.time))
 }
 
 // longestLine returns the chain of consecutive parts that reaches furthest from a backup's log index.
@@ -151,20 +179,4 @@ func longestLine(parts []part, index uint64) (line []part) {
 	}
 	slices.Reverse(line)
 	return line
-}
-
-// startOfLast returns the log index after which the chain of parts that ends with the last part begins.
-// The shipped log has no gap after that index.
-func startOfLast(parts []part) uint64 {
-	starts := make(map[point]uint64)
-	for _, p := range parts {
-		start, follows := starts[p.after]
-		if !follows {
-			start = p.after.index
-		}
-		if other, exists := starts[p.last]; !exists || start < other {
-			starts[p.last] = start
-		}
-	}
-	return starts[parts[len(parts)-1].last]
 }

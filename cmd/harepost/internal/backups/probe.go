@@ -24,7 +24,7 @@ func (s *Scheduler) probe(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	name := fmt.Sprintf("%s%08x", probePrefix, rand.Uint32())
-	if _, err := s.Target.list(ctx, "", name); err != nil {
+	if _, err := s.Target.list(ctx, "", span{prefix: name}); err != nil {
 		return fmt.Errorf("list %s: %w", s.Target.Locate(""), err)
 	}
 	if err := s.Target.put(ctx, name, 0, func(io.Writer) error { return nil }); err != nil {

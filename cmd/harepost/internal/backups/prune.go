@@ -75,15 +75,23 @@ func (w *writer) pruneLog(ctx context.Context, base entry) error {
 	if err != nil {
 		return err
 	}
-	parts, err := readParts(ctx, w.Target, w.folder)
-	var names []string
-	for i, p := range parts {
-		isLast := i == len(parts)-1 && w.LogInterval > 0 // the next writer continues from it
-		if p.last.index <= oldest.Index && !isLast {
-			names = append(names, p.name)
+	var last part // of those listed so far; it is deleted only once a later part has appeared
+	for pages := newPager(w.Target, w.folder, 0); !pages.isDone && last.after.index <= oldest.Index; {
+		parts, err := pages.next(ctx, bulkFiles)
+		var names []string
+		for _, p := range parts {
+			if w.LogInterval > 0 && byEnd(p, last) >= 0 { // the next writer continues from the last part
+				p, last = last, p
+			}
+			if p.name != "" && p.last.index <= oldest.Index {
+				names = append(names, p.name)
+			}
+		}
+		if err = cmp.Or(err, removeAll(ctx, w.Target, names...)); err != nil {
+			return err
 		}
 	}
-	return cmp.Or(err, removeAll(ctx, w.Target, names...))
+	return nil
 }
 
 // transfers is the number of concurrent requests in inParallel. One day's log has thousands of parts.
@@ -142,7 +150,7 @@ func (w *writer) clockDoubt(checked []entry) string {
 		return ""
 	}
 	newest, previous := checked[0].time, checked[1].time
-	if newest.Before(previous) || newest.Sub(w.Schedule.Next(previous)) > maxLateness {
+	if newest.Before(previous) || newest.Sub(w.latestAfter(previous)) > maxLateness {
 		return "the previous backup is of " + previous.Format(time.RFC3339)
 	}
 	return ""

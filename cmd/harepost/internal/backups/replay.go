@@ -104,6 +104,7 @@ func (c *Choice) FetchLog(ctx context.Context, m backup.Manifest, dir string, pr
 		}
 	}
 	l.retreat()
+	c.endAtBranch(l)
 	for _, e := range l.later {
 		if e.index > l.Index {
 			l.Later = append(l.Later, e.Entry)
@@ -269,6 +270,26 @@ func (l *Log) retreat() {
 			l.Until = maxTime(l.Until, l.parts[i-1].earlyAt)
 		}
 		l.Gap = cmp.Or(l.Gap, "the next entries have content that was erased before it was backed up, so the log cannot end among them")
+	}
+}
+
+// endAtBranch corrects the end of the log if the wanted time lies between two lineages: after the data
+// that a lineage was restored with, and before its server became active.
+func (c *Choice) endAtBranch(l *Log) {
+	for i, h := range c.line[1:] {
+		activeAt := h.BeganAt
+		if len(h.parts) > 0 && h.parts[0].after.index <= h.Index { // a copy may have been activated much later
+			activeAt = maxTime(activeAt, h.parts[0].time)
+		}
+		if !c.before.After(h.DataUntil.Add(time.Millisecond)) || c.before.After(activeAt) || l.Index < h.Index {
+			continue
+		}
+		l.Until = maxTime(h.DataUntil, l.backupTime)
+		l.Gap = fmt.Sprintf("the backup timeline %s was restored as of that time, and began to write only at %s", h.id, activeAt.UTC().Format(time.RFC3339))
+		if parent := c.line[i]; parent.lastIndex() > h.Index {
+			l.Gap += "; --lineage " + parent.id + " has the data after that time"
+		}
+		return
 	}
 }
 

@@ -20,8 +20,8 @@ const minRetryWait, maxRetryWait = time.Second, 15 * time.Second
 type retriesKey struct{}
 
 // WithRetries returns a context under which the requests to a bucket outlast a temporary failure of the
-// service. It is for a restore, which would otherwise lose an hour's work. notify is called with each
-// such failure, possibly by several goroutines concurrently.
+// service. It is for a restore or a large backup, which would otherwise lose an hour's work. notify is
+// called with each such failure, possibly by several goroutines concurrently.
 func WithRetries(ctx context.Context, notify func(error)) context.Context {
 	return context.WithValue(ctx, retriesKey{}, notify)
 }
@@ -45,7 +45,7 @@ func awaitRetry(ctx context.Context, since time.Time, failure error) bool {
 // isTemporary reports whether a failed request may succeed later. A network error counts only once the
 // service has responded, because until then a mistyped endpoint is the likely cause.
 func (c *bucketClient) isTemporary(err error) bool {
-	refusal := minio.ToErrorResponse(err)
+	refusal, _ := errors.AsType[minio.ErrorResponse](err)
 	switch status := refusal.StatusCode; {
 	case status == http.StatusNotImplemented:
 		return false

@@ -21,8 +21,8 @@ type run struct {
 	series      series
 }
 
-// backUp makes a backup, unless a backup for the latest scheduled time exists. Even then it makes a
-// backup if one was requested, or if a gap in the shipped log requires one.
+// backUp makes a backup, unless a backup for the latest scheduled time exists, or the night is skipped.
+// Even then it makes a backup if one was requested, or if a gap in the shipped log requires one.
 func (r *run) backUp(ctx context.Context) (err error) {
 	if err = r.open(ctx); err == nil {
 		r.series, err = r.readOwnSeries(ctx)
@@ -38,7 +38,7 @@ func (r *run) backUp(ctx context.Context) (err error) {
 	r.update(func(p *progress) { isExtra, isContested = r.isRequested || p.lacksBase(), p.contested != nil })
 	if checked := r.series.checked(); len(checked) > 0 && !isContested {
 		r.noteLast(checked[0])
-		if !isExtra && r.covers(checked[0], r.Source.Now()) {
+		if !isExtra && (r.covers(checked[0], r.Source.Now()) || r.skipNight(ctx)) {
 			return nil
 		}
 	}
@@ -105,8 +105,10 @@ func (r *run) create(ctx context.Context) error {
 	}
 	err := r.Source.Stage(ctx, func(m backup.Manifest, size int64, write func(io.Writer) error) error {
 		e := newEntry(r.series.folder, r.series.nextNumber(), m.CreatedAt)
+		e.bytes = size
 		r.update(func(p *progress) { p.known[e.name] = true }) // even a failed put may store the file
-		if err := r.Target.put(ctx, e.name, size, write); err != nil {
+		err := r.Target.put(r.withRetries(ctx, size), e.name, size, func(out io.Writer) error { return write(advancingWriter{out, r}) })
+		if err != nil {
 			return fmt.Errorf("write %s: %w", r.Target.Locate(e.name), err)
 		}
 		r.series.entries = slices.Insert(r.series.entries, 0, e)
@@ -135,24 +137,49 @@ func (r *run) checkNewest(ctx context.Context) error {
 		return fmt.Errorf("mark %s as checked: %w", location, err)
 	}
 	e.checked = true
-	r.update(func(p *progress) { p.lastIndex = manifest.Index })
+	takenAt := time.Now().Add(min(manifest.CreatedAt.Sub(r.Source.Now()), 0))
+	r.update(func(p *progress) { p.lastIndex, p.wholeAt = manifest.Index, maxTime(p.wholeAt, takenAt) })
 	return nil
 }
 
 // readBack verifies the checksums of a stored backup, and sets its size.
 func (r *run) readBack(ctx context.Context, e *entry) (backup.Manifest, error) {
-	stored, err := r.Target.open(ctx, e.name)
+	stored, err := r.Target.open(r.withRetries(ctx, e.bytes), e.name)
 	if err != nil {
 		return backup.Manifest{}, err
 	}
 	defer stored.Close()
-	in := &countingReader{ctx: ctx, from: stored}
+	in := &countingReader{ctx: ctx, from: io.TeeReader(stored, advancingWriter{io.Discard, r})}
 	summary, err := backup.Read(in, nil)
 	if id := summary.Manifest.StoreID; err == nil && id != r.storeID {
 		err = fmt.Errorf("it belongs to the store %.40q: move it out of this store's folder", id)
 	}
 	e.bytes = in.bytes
 	return summary.Manifest, err
+}
+
+// withRetries returns the context for the transfer of a backup. A large transfer outlasts a temporary
+// failure of the bucket, because the next run would begin it again from zero.
+func (r *run) withRetries(ctx context.Context, size int64) context.Context {
+	if size <= minPartBytes {
+		return ctx
+	}
+	return WithRetries(ctx, func(err error) {
+		r.Logger.Warn("the backup's transfer has stalled, and continues when the target works again", "error", err)
+	})
+}
+
+func (r *run) noteAdvance() { r.update(func(p *progress) { p.advancedAt = time.Now() }) }
+
+// An advancingWriter records each write as progress of a run.
+type advancingWriter struct {
+	to  io.Writer
+	run *run
+}
+
+func (w advancingWriter) Write(p []byte) (int, error) {
+	w.run.noteAdvance()
+	return w.to.Write(p)
 }
 
 // A countingReader counts the bytes that it reads, until its context ends.

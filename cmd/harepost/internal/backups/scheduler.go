@@ -77,6 +77,7 @@ type Scheduler struct {
 	succeeded, failed uint64
 	probes            trouble
 	loss              loss
+	gap               gap
 }
 
 // progress is the state of the current writer. It is zero on a follower, and on a restored server that
@@ -88,7 +89,10 @@ type progress struct {
 	lastIndex uint64        // its log index
 	took      time.Duration // its duration, if this process has made it
 	dueAt     time.Time     // of the next backup
-	running   bool
+
+	running    bool
+	beganAt    time.Time // of the run
+	advancedAt time.Time // by the monotonic clock: when the run began, or last transferred data
 
 	request request // the result of the latest Request
 
@@ -108,11 +112,12 @@ type progress struct {
 	retryDelay time.Duration
 	retryAt    time.Time // by the monotonic clock; zero unless the last try has failed
 
-	shipped      point     // the end of the shipped log
-	chainStart   uint64    // the index after which the shipped log has no gap
-	wholeAt      time.Time // by the monotonic clock: the time up to which a restore would have all data
-	rebasedAt    time.Time // by the monotonic clock: when the last backup was made because of a gap
-	parts, beats trouble
+	shipped    point     // the end of the shipped log
+	chainStart uint64    // the index after which the shipped log has no gap
+	wholeAt    time.Time // by the monotonic clock: the time up to which a restore would have all data
+	rebaseAt   time.Time // by the monotonic clock: the earliest time for a backup because of a gap
+
+	parts, beats, watches trouble
 }
 
 // A trouble tracks consecutive failures of one operation: the latest error, and when the failures
@@ -200,6 +205,7 @@ func (w *writer) keepBackingUp(ctx context.Context) {
 		}
 		w.pruneIfOwed(ctx)
 		w.surveyIfDue(ctx)
+		w.watchLog(ctx)
 	})
 }
 
@@ -234,7 +240,7 @@ func (w *writer) isDue() (due bool) {
 		}
 		// A gap needs a new backup, but not while uploads fail and not too often: if the target fails,
 		// or accepts data more slowly than the log grows, the log would soon have another gap.
-		needsBase := p.lacksBase() && p.parts.err == nil && (p.rebasedAt.IsZero() || time.Since(p.rebasedAt) >= minRebaseInterval)
+		needsBase := p.lacksBase() && p.parts.err == nil && !time.Now().Before(p.rebaseAt)
 		due = p.request == requestRunning || (p.request.isOwed() || needsBase || !now.Before(p.dueAt)) && !time.Now().Before(p.retryAt)
 	})
 	return due && w.Source.IsLeader()
@@ -258,16 +264,21 @@ func (s *Scheduler) noteLast(e entry) {
 	now := s.Source.Now()
 	s.update(func(p *progress) {
 		p.last = e
-		if e.time.Sub(now) <= maxSkew {
+		if s.covers(e, now) {
 			p.dueAt = s.Schedule.Next(e.time)
+		} else if latest := s.latestAfter(e.time); !latest.After(now) { // until then, nights may have been skipped
+			p.dueAt = latest
 		}
 	})
 }
 
 // try makes a backup if one is due or requested, and records the result.
 func (w *writer) try(ctx context.Context) {
-	r, lackedBase := run{writer: w}, false
-	w.update(func(p *progress) { p.running, r.isRequested, lackedBase = true, p.request.isOwed(), p.lacksBase() })
+	r, lackedBase, now := run{writer: w}, false, w.Source.Now()
+	w.update(func(p *progress) {
+		p.running, p.beganAt, p.advancedAt = true, now, time.Now()
+		r.isRequested, lackedBase = p.request.isOwed(), p.lacksBase()
+	})
 	err := r.backUp(ctx)
 
 	w.mu.Lock()
@@ -286,7 +297,7 @@ func (w *writer) try(ctx context.Context) {
 	if err == nil {
 		p.failure, p.retryDelay, p.retryAt = nil, 0, (time.Time{})
 		if lackedBase {
-			p.rebasedAt = time.Now()
+			p.rebaseAt = time.Now().Add(minRebaseInterval)
 		}
 		return
 	}

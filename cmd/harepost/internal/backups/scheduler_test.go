@@ -219,3 +219,27 @@ func TestRequestedBackupIsRetriedAndEndsTheRetryDelay(t *testing.T) {
 		s.expectRequest("", 5)
 	})
 }
+
+func TestLongBackupIsOverdueOnlyWithoutProgress(t *testing.T) {
+	withThreeBackups(t, func(t *testing.T, s *server, _ string) {
+		s.writeTakes.Store(int64(20 * time.Minute))
+		s.step(15 * time.Hour)
+		pass(maxDelay + 10*time.Minute)
+		must.Equal(t, "it runs", s.Status().Running, true)
+		s.expectCondition(nil, "")
+		for s.Status().Running {
+			pass(20 * time.Minute)
+		}
+		s.expect("27-03-02 27-03-03 27-03-04")
+
+		s.writeTakes.Store(0)
+		s.hangs.Store(true)
+		s.step(s.Status().NextAt.Sub(s.Now()))
+		pass(maxDelay + time.Minute)
+		s.expectCondition(condition.BackupOverdue, "has not finished")
+
+		s.step(day) // a restart is no progress
+		s.stop()
+		s.startBeside(s.disk, func(s *server) { s.hangs.Store(true) }).expectCondition(condition.BackupOverdue, "has not finished")
+	})
+}

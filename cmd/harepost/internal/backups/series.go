@@ -48,7 +48,7 @@ type series struct {
 // readSeries lists the backups in a folder. It ignores files whose names a Scheduler would not create.
 func readSeries(ctx context.Context, t Target, folder string) (series, error) {
 	s := series{folder: folder}
-	files, err := t.list(ctx, folder, backupPrefix)
+	files, err := t.list(ctx, folder, span{prefix: backupPrefix})
 	if err != nil {
 		return s, fmt.Errorf("list %s: %w", t.Locate(folder), err)
 	}

@@ -1,6 +1,7 @@
 package backups
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -131,8 +132,14 @@ type server struct {
 	takes        atomic.Int64 // the duration of a backup
 	putTakes     atomic.Int64 // the duration of any put, which it finishes even if it is canceled
 
+	writeTakes atomic.Int64 // the duration of each write of a backup's bytes
+
 	version  string // of its backups
+	padding  int    // bytes that its backups have beyond the commands
 	listings atomic.Int64
+	listed   atomic.Int64 // the files in all listings
+	uploaded atomic.Int64 // bytes
+	hidden   atomic.Value // the name of a file that the next listing skips
 
 	damagesData, hangs, isEmpty                   atomic.Bool
 	flipsByte, deniesReads, deniesDeletes, isDown atomic.Bool
@@ -153,7 +160,7 @@ func startServer(t *testing.T, dir, store, date string, prepare ...func(*server)
 	for _, p := range prepare {
 		p(s)
 	}
-	if l := s.Current(); l.Mode == lineage.Active && HasSuccessor(s, store, l.ID, s.Now(), s.options.Logger) {
+	if l := s.Current(); l.Mode == lineage.Active && HasSuccessor(s, store, l.ID, s.options.Logger) {
 		must.NoError(t, s.FinishCheck(t.Context(), lineage.CheckingSuccessor, ""))
 	}
 	s.Scheduler = New(s.options)
@@ -211,7 +218,10 @@ func (s *server) Stage(ctx context.Context, send func(backup.Manifest, int64, fu
 	rows := strings.Join(append([]string{"rows", d.lineage.ID}, d.commands...), "\n")
 	<-time.After(time.Duration(s.takes.Load()))
 	return send(m, 4, func(w io.Writer) error {
-		archive, err := backup.NewWriter(w, m)
+		archive, err := backup.NewWriter(slowWriter{w, time.Duration(s.writeTakes.Load())}, m)
+		if s.padding > 0 {
+			err = errors.Join(err, archive.Add("wal/padding", int64(s.padding), bytes.NewReader(make([]byte, s.padding))))
+		}
 		if s.hangs.Load() {
 			<-ctx.Done()
 			return ctx.Err()
@@ -220,14 +230,26 @@ func (s *server) Stage(ctx context.Context, send func(backup.Manifest, int64, fu
 	})
 }
 
+type slowWriter struct {
+	io.Writer
+	takes time.Duration
+}
+
+func (w slowWriter) Write(p []byte) (int, error) {
+	time.Sleep(w.takes)
+	return w.Writer.Write(p)
+}
+
 var errDown = errors.New("the target is down")
 
-func (s *server) list(ctx context.Context, folder, prefix string) ([]file, error) {
+func (s *server) list(ctx context.Context, folder string, names span) ([]file, error) {
 	s.listings.Add(1)
 	if s.isDown.Load() {
 		return nil, errDown
 	}
-	return s.Target.list(ctx, folder, prefix)
+	files, err := s.Target.list(ctx, folder, names)
+	s.listed.Add(int64(len(files)))
+	return slices.DeleteFunc(files, func(f file) bool { return s.hidden.CompareAndSwap(f.name, "") }), err
 }
 
 func (s *server) put(ctx context.Context, name string, size int64, write func(io.Writer) error) error {
@@ -237,6 +259,11 @@ func (s *server) put(ctx context.Context, name string, size int64, write func(io
 	if takes := s.putTakes.Load(); takes > 0 {
 		<-time.After(time.Duration(takes))
 	}
+	defer func() {
+		if info, err := os.Stat(s.Locate(name)); err == nil {
+			s.uploaded.Add(info.Size())
+		}
+	}()
 	if size > 0 {
 		return s.Target.put(ctx, name, size, write)
 	}
@@ -363,7 +390,10 @@ func (s *server) restore(want Want) (*disk, *Log) {
 	must.NoError(s.t, err)
 	defer r.Close()
 	var table strings.Builder
-	summary, err := backup.Read(r, func(string) (io.WriteCloser, error) { return nopCloser{&table}, nil })
+	summary, err := backup.Read(r, func(string) (io.WriteCloser, error) {
+		table.Reset() // the commands are in the last file
+		return nopCloser{&table}, nil
+	})
 	must.NoError(s.t, err)
 	rows := strings.Split(table.String(), "\n")
 	d := &disk{commands: rows[2:], lineage: lineage.Lineage{ID: lineage.NewID(), Parent: rows[1], BeganAt: s.Now(), Mode: lineage.CheckingOriginal}}

@@ -28,8 +28,7 @@ const (
 	// stallTimeout ends a connection that makes no progress. A transfer as a whole may take hours.
 	stallTimeout = 2 * time.Minute
 
-	// requestTries limits the tries of one request. After the last try, the scheduler retries the whole
-	// backup.
+	// requestTries limits the tries of one request, unless its context is from WithRetries.
 	requestTries = 4
 
 	// maxSessionAge is how long a changed file of credentials or CAs may go unnoticed.

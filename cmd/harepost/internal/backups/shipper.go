@@ -29,21 +29,21 @@ type shipper struct {
 	commands, packed []byte // buffers
 }
 
-// beginShipping chooses the point from which the log is shipped.
-func (w *writer) beginShipping(h *history) {
+// beginShipping chooses the point from which the log is shipped. log is the chain after the newest backup.
+func (w *writer) beginShipping(log *chain) {
 	s, start := &w.shipper, w.Feed.Committed()
 	switch {
-	case len(h.parts) > 0:
-		s.tip, start = h.tip(), startOfLast(h.parts)
-		s.isClosed = h.parts[len(h.parts)-1].after == s.tip
-	case w.lineage.Index > 0 && h.backupIndex == 0: // rely on the parent's backups until this lineage has one
+	case log.last.name != "":
+		s.tip, start = log.last.last, log.starts[log.last.last]
+		s.isClosed = log.last.after == s.tip
+	case w.lineage.Index > 0 && log.base == 0: // rely on the parent's backups until this lineage has one
 		start = min(w.lineage.Index, start)
 		fallthrough
 	default:
 		s.tip, s.isNew = point{start, w.Feed.Sum(start)}, true
 	}
 	w.update(func(p *progress) {
-		p.lastIndex = h.backupIndex
+		p.lastIndex = log.base
 		if w.LogInterval > 0 {
 			p.chainStart = start
 			if !s.isNew {

@@ -294,7 +294,7 @@ func TestUnusableTargetIsReportedByAFollowerAndByAnIdleLeader(t *testing.T) {
 		pass(time.Minute)
 		follower.expectCondition(nil, "")
 		leader.expectCondition(nil, "")
-		left, _ := leader.list(t.Context(), "", probePrefix)
+		left, _ := leader.list(t.Context(), "", span{prefix: probePrefix})
 		must.Equal(t, "probes in the target", len(left), 0)
 	})
 }

@@ -18,8 +18,10 @@ type Status struct {
 	StoreID string `json:"store_id,omitzero" schema:"maxLength: 16"`
 	// Null if there is none, or the target has not been read yet
 	Last *LastBackup `json:"last"`
-	// When the next backup, or the retry of a failed one, begins
+	// When the next backup, or the retry of a failed one, begins. With `--backup-schedule auto`, that backup may be skipped.
 	NextAt time.Time `json:"next_at"`
+	// With `--backup-schedule auto`, when the next full backup begins at the latest. Absent if that is `next_at`.
+	NextBy time.Time `json:"next_by,omitzero" schema:"examples: ['2026-06-15T03:00:00Z']"`
 	// For how long a scheduled backup has been missing
 	Overdue int64 `json:"overdue_seconds" schema:"minimum: 0, maximum: 9007199254740991"`
 	// Whether a backup is being made, or is requested
@@ -80,6 +82,9 @@ func (s *Scheduler) Status() Status {
 	st.NextAt = st.NextAt.UTC().Truncate(time.Second)
 	if p.last.checked {
 		st.Last = &LastBackup{s.Target.Locate(p.last.name), p.last.time, p.last.bytes}
+		if latest := s.latestAfter(p.last.time).UTC(); s.Keep.SkipsNights && p.failure == nil && latest.After(st.NextAt) {
+			st.NextBy = latest
+		}
 	}
 	return st
 }

@@ -21,11 +21,6 @@ const (
 
 	// lookupTimeout is how long a target that hangs can delay the start of a server.
 	lookupTimeout = 3 * time.Second
-
-	// maxSuccessorSilence is the maximum age of a successor's last heartbeat for which a starting
-	// server waits for a new heartbeat. With an older heartbeat, the successor counts as stopped. The
-	// value is far above beatInterval, because the clocks of the two servers may differ.
-	maxSuccessorSilence = 5 * time.Minute
 )
 
 // within returns the result of read, or an error shortly after the timeout. It does not wait for
@@ -150,9 +145,9 @@ func findNewerData(ctx context.Context, t Target, folder string, index uint64) (
 // was restored from the lineage, and became active by itself while the lineage's own server was down.
 // HasSuccessor returns false if the target is unreadable, so that a failing target cannot keep a server
 // from starting.
-func HasSuccessor(t Target, storeID, lineageID string, now time.Time, log *slog.Logger) bool {
+func HasSuccessor(t Target, storeID, lineageID string, log *slog.Logger) bool {
 	successors, err := within(context.Background(), t, lookupTimeout, func(ctx context.Context) ([]string, error) {
-		return findSuccessors(ctx, t, storePrefix+storeID, idOf(lineageID), now)
+		return findSuccessors(ctx, t, storePrefix+storeID, idOf(lineageID))
 	})
 	if err != nil {
 		log.Warn("the server starts without knowing whether a restored server has replaced it", "error", err)
@@ -160,17 +155,15 @@ func HasSuccessor(t Target, storeID, lineageID string, now time.Time, log *slog.
 	return len(successors) > 0
 }
 
-// findSuccessors returns the lineages with a recent heartbeat that have taken over from the lineage id,
-// or that descend from such a lineage. It returns none if id has had a heartbeat since the takeover.
-func findSuccessors(ctx context.Context, t Target, storeFolder, id string, now time.Time) (successors []string, _ error) {
+// findSuccessors returns the lineages with a heartbeat that have taken over from the lineage id, or that
+// descend from such a lineage. It ignores the heartbeat's time, because either clock may be wrong. It
+// returns none if id has had a heartbeat since the takeover, so a stopped successor delays only one start.
+func findSuccessors(ctx context.Context, t Target, storeFolder, id string) (successors []string, _ error) {
 	beats, err := readBeats(ctx, t, storeFolder)
 	if err != nil {
 		return nil, err
 	}
 	for _, b := range beats {
-		if now.Sub(b.time) > maxSuccessorSilence {
-			continue
-		}
 		var visited []string
 		for next := b.lineage; next != id && !slices.Contains(visited, next); {
 			d, err := readDescriptor(ctx, t, storeFolder, next)
@@ -194,7 +187,7 @@ func (s *Scheduler) checkSuccessor(ctx context.Context, l lineage.Lineage) error
 	}
 	storeFolder := storePrefix + storeID
 	b, err := within(ctx, s.Target, checkTimeout, func(ctx context.Context) (beat, error) {
-		successors, err := findSuccessors(ctx, s.Target, storeFolder, idOf(l.ID), s.Source.Now())
+		successors, err := findSuccessors(ctx, s.Target, storeFolder, idOf(l.ID))
 		if len(successors) == 0 {
 			return beat{}, err
 		}

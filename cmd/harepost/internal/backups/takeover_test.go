@@ -40,7 +40,16 @@ func TestReturningServerIsACopyOnlyIfItsSuccessorRuns(t *testing.T) {
 		"the successor has long stopped": {func(lost *server) {
 			takeOver(lost).stop()
 			pass(10 * time.Minute)
+		}, false, []lineage.Mode{lineage.CheckingSuccessor, lineage.Active}},
+		"the successor has stopped, and the server has run since": {func(lost *server) {
+			takeOver(lost).stop()
+			back, _ := lost.restart()
+			back.stop()
 		}, false, startsAtOnce},
+		"its own clock is a day ahead": {func(lost *server) {
+			takeOver(lost)
+			lost.offset.Add(int64(day))
+		}, false, isReplaced},
 		"the target is unreadable": {func(lost *server) { takeOver(lost) }, true, startsAtOnce},
 		"a drill was activated": {func(lost *server) {
 			d, _ := lost.restore(Want{})

@@ -16,8 +16,9 @@ type Target interface {
 	// contains no secret.
 	Locate(name string) string
 
-	// list returns the files and folders that are directly in folder, and begin with prefix.
-	list(ctx context.Context, folder, prefix string) ([]file, error)
+	// list returns the files and folders that are directly in folder, and whose names are in the span.
+	// Files are in the order of their names.
+	list(ctx context.Context, folder string, names span) ([]file, error)
 
 	// put stores the output of write as a file. size is the approximate number of bytes, or 0 for a
 	// small file. The file appears only when it is complete. If the name exists, the error wraps
@@ -58,6 +59,15 @@ type Target interface {
 // parentOf returns the target one level up, and the name of t in it. If t is a root, it returns t and
 // "". The two targets share their connections, so closing either is enough.
 func parentOf(t Target) (parent Target, name string) { return t.splitLast() }
+
+// A span selects the names of a listing. Its zero value selects all names.
+type span struct {
+	prefix string // they begin with this
+	after  string // they are greater than this
+	limit  int    // if not 0, only this many, beginning with the smallest
+}
+
+func (s span) has(name string) bool { return strings.HasPrefix(name, s.prefix) && name > s.after }
 
 // A file is an item of a listing.
 type file struct {

@@ -114,12 +114,20 @@ func checkTargetPromises(t *testing.T, target Target) {
 		data, err := io.ReadAll(r)
 		must.NoError(t, errors.Join(err, r.Close()))
 		must.Equal(t, "the first content stays", string(data) == content, true)
-		files, err := target.list(ctx, "folder", "")
+		files, err := target.list(ctx, "folder", span{})
 		must.NoError(t, err)
 		must.Equal(t, "the files", files, []file{{name: "ü + 1", bytes: int64(len(content))}})
 		must.NoError(t, errors.Join(target.removeUnfinished(ctx, "folder"), target.remove(ctx, name), target.remove(ctx, name), target.remove(ctx, "folder")))
 	}
-	files, err := target.list(ctx, "", "")
+	for _, name := range []string{"d", "b", "a", "c"} {
+		must.NoError(t, putString(t, target, "page/"+name, ""))
+	}
+	page, err := target.list(ctx, "page", span{after: "a", limit: 2})
+	must.Equal(t, "a page", []any{page, err}, []any{[]file{{name: "b"}, {name: "c"}}, nil})
+	for _, name := range []string{"page/a", "page/b", "page/c", "page/d", "page"} {
+		must.NoError(t, target.remove(ctx, name))
+	}
+	files, err := target.list(ctx, "", span{})
 	must.NoError(t, err)
 	must.Equal(t, "the files at the end", files, nil)
 }
@@ -131,7 +139,7 @@ func TestDirectoryKeepsThePromisesOfATarget(t *testing.T) {
 func TestDirectoryNoticesAWriterDuringItsPut(t *testing.T) {
 	d := directory(t.TempDir())
 	err := d.put(t.Context(), "x", 0, func(io.Writer) error { return putString(t, d, "x", "first") })
-	files, _ := d.list(t.Context(), "", "")
+	files, _ := d.list(t.Context(), "", span{})
 	must.Equal(t, "the error, and the files", []any{errors.Is(err, fs.ErrExist), files}, []any{true, []file{{name: "x", bytes: 5}}})
 }
 

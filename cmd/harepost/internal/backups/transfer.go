@@ -101,7 +101,7 @@ func (u *upload) sendPart(s *session) (err error) {
 
 // finish sends the remaining bytes, and creates the object.
 func (u *upload) finish(s *session) error {
-	if u.id != "" {
+	if u.id != "" && len(u.part) > 0 { // an earlier try may have sent the last part
 		if err := u.sendPart(s); err != nil {
 			return err
 		}

@@ -47,6 +47,10 @@ type writer struct {
 	// heartbeats.
 	alertUntil time.Time
 
+	// These belong to keepBackingUp.
+	watch   *chain    // the pass of watchLog; nil between two passes
+	watchAt time.Time // when watchLog may list again
+
 	// These belong to keepBeating.
 	lastBeat   string
 	listedAt   time.Time
@@ -140,16 +144,21 @@ func (w *writer) open(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	h := history{id: w.lineageID()}
-	if h.series, err = readSeries(ctx, w.Target, w.folder); err == nil {
-		err = h.readEnd(ctx, w.Target)
-	}
+	series, err := readSeries(ctx, w.Target, w.folder)
 	if err != nil {
 		return err
 	}
-	if tip := h.tip(); w.isForeign(tip) || h.backupIndex > w.Feed.Committed() {
-		w.split(ctx, fmt.Sprintf("%s has entries up to %d that are not in this data, which was copied or has gone back", w.Target.Locate(w.folder), h.lastIndex()))
-		h.parts, h.backupIndex = nil, 0
+	backupIndex, err := readLastIndex(ctx, w.Target, series)
+	if err != nil {
+		return err
+	}
+	log, err := readChain(ctx, w.Target, w.folder, backupIndex)
+	if err != nil {
+		return err
+	}
+	if tip := log.last.last; w.isForeign(tip) || backupIndex > w.Feed.Committed() {
+		w.split(ctx, fmt.Sprintf("%s has entries up to %d that are not in this data, which was copied or has gone back", w.Target.Locate(w.folder), max(tip.index, backupIndex)))
+		log = &chain{}
 	}
 	if err := ctx.Err(); err != nil { // as after a split
 		return err
@@ -157,9 +166,9 @@ func (w *writer) open(ctx context.Context) (err error) {
 	if err := w.Target.removeUnfinished(ctx, path.Join(w.folder, logFolder)); err != nil {
 		w.Logger.Warn("the remains of an interrupted upload of the log were not removed", "error", err)
 	}
-	w.beginShipping(&h)
+	w.beginShipping(log)
 	w.update(func(p *progress) {
-		if p.known = h.series.names(); p.known[w.loss.backup] {
+		if p.known = series.names(); p.known[w.loss.backup] {
 			w.loss = loss{}
 		}
 	})

@@ -23,6 +23,7 @@ type statusBackups struct {
 		Bytes     int64     `json:"bytes"`
 	} `json:"last"`
 	NextAt  time.Time `json:"next_at"`
+	NextBy  time.Time `json:"next_by,omitzero"`
 	Overdue int64     `json:"overdue_seconds"`
 	Running bool      `json:"running"`
 	Error   string    `json:"error,omitempty"`
@@ -63,6 +64,9 @@ func (b *statusBackups) facts(now time.Time) []string {
 	}
 	if b.Last != nil {
 		last = terminal.MomentText(&b.Last.CreatedAt, now) + ", " + terminal.BytesText(b.Last.Bytes)
+	}
+	if !b.NextBy.IsZero() {
+		next = "next at the latest " + terminal.MomentText(&b.NextBy, now)
 	}
 	if b.Running {
 		next = "one is running"

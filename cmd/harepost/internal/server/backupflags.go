@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/harepost/harepost/cmd/harepost/internal/backups"
@@ -14,7 +15,7 @@ import (
 
 type backupFlags struct {
 	BackupTo        string `name:"backup-to" nodes:"secret" common:"" placeholder:"DIR|URL" help:"Make scheduled backups into this directory, or into s3://BUCKET/PREFIX with the credentials, region and endpoint of the AWS_ variables."`
-	BackupSchedule  string `name:"backup-schedule" nodes:"same" default:"0 3 * * *" help:"Cron expression for the times of backups, in UTC unless it begins with CRON_TZ=ZONE."`
+	BackupSchedule  string `name:"backup-schedule" nodes:"same" default:"0 3 * * *" help:"Cron expression for the times of full backups, in UTC unless it begins with CRON_TZ=ZONE. Or auto: at 03:00 UTC, on the nights when the continuous backup does not suffice, and at least weekly."`
 	BackupKeepLast  int    `name:"backup-keep-last" nodes:"same" default:"3" help:"Keep this many of the newest backups, at least 1."`
 	BackupKeepDays  int    `name:"backup-keep-days" nodes:"same" default:"7" help:"Also keep the newest backup of each of this many days."`
 	BackupKeepWeeks int    `name:"backup-keep-weeks" nodes:"same" default:"4" help:"Also keep the newest backup of each of this many weeks."`
@@ -23,6 +24,9 @@ type backupFlags struct {
 	BackupKeepLogs       int           `name:"backup-keep-logs" nodes:"same" default:"2" help:"Keep the continuous backup of this many of the newest scheduled backups, at least 1."`
 	BackupDeleteVersions bool          `name:"backup-delete-versions" nodes:"same" help:"In a versioned bucket, also delete the versions of what the server deletes."`
 }
+
+// nightly is the default schedule. The schedule auto chooses among its times.
+const nightly = "0 3 * * *"
 
 // maxKeptBackups bounds each of the flags that keep backups.
 const maxKeptBackups = 10_000
@@ -41,7 +45,11 @@ func (c *Cmd) backupOptions() (o backups.Options, err error) {
 	if o.LogInterval = c.BackupLogInterval; o.LogInterval != 0 && (o.LogInterval < time.Second || o.LogInterval > time.Hour) {
 		return o, fmt.Errorf("--backup-log-interval must be from 1s to 1h, or 0 to turn the continuous backup off, not %s", o.LogInterval)
 	}
-	if o.Schedule, err = cron.Parse(c.BackupSchedule, ""); err == nil && o.Schedule.Next(time.Now()).IsZero() {
+	schedule := c.BackupSchedule
+	if strings.EqualFold(strings.TrimSpace(schedule), "auto") {
+		schedule, o.Keep.SkipsNights = nightly, o.LogInterval > 0
+	}
+	if o.Schedule, err = cron.Parse(schedule, ""); err == nil && o.Schedule.Next(time.Now()).IsZero() {
 		err = o.Schedule.NoTimesError()
 	}
 	if err != nil {
@@ -90,11 +98,11 @@ func isTemporary(path string) bool {
 // warnOfBackupFlags reports settings of backups that do not happen. That is no error, because several
 // servers may share their settings and differ only in the target.
 func (srv *Server) warnOfBackupFlags() {
-	defaults := backupFlags{BackupSchedule: "0 3 * * *", BackupKeepLast: 3, BackupKeepDays: 7, BackupKeepWeeks: 4, BackupLogInterval: 5 * time.Second, BackupKeepLogs: 2}
+	defaults := backupFlags{BackupSchedule: nightly, BackupKeepLast: 3, BackupKeepDays: 7, BackupKeepWeeks: 4, BackupLogInterval: 5 * time.Second, BackupKeepLogs: 2}
 	if f := srv.cfg.backupFlags; f.BackupTo == "" && f != defaults {
 		srv.log.Warn("no backups are made, although they have a schedule or a number to keep: set --backup-to")
 	}
-	if times, err := cron.Parse(srv.cfg.BackupSchedule, ""); err == nil { // backupOptions refuses any other
+	if times, err := cron.Parse(srv.cfg.BackupSchedule, ""); err == nil { // backupOptions refuses any other but auto
 		for _, warning := range times.Warnings() {
 			srv.log.Warn("--backup-schedule may not run when it was meant to", "runs", times.Words(), "warning", warning)
 		}

@@ -84,3 +84,11 @@ func TestBackupDirectoryThatSystemdDeletesIsRecognized(t *testing.T) {
 		}
 	}
 }
+
+func TestScheduleAutoSkipsNightsOnlyWithAShippedLog(t *testing.T) {
+	for flags, want := range map[string]bool{"": false, "--backup-schedule=auto": true, "--backup-schedule=Auto": true, "--backup-schedule=auto --backup-log-interval=0": false} {
+		o, err := mustParseServe(t, append(strings.Fields(flags), "--data-dir=data", "--backup-to=backups")...).backupOptions()
+		must.NoError(t, err)
+		must.Equal(t, flags, []any{o.Keep.SkipsNights, o.Schedule.Next(time.Unix(0, 0)).Unix()}, []any{want, int64(3 * 3600)})
+	}
+}

@@ -47,7 +47,7 @@ func (srv *Server) hasSuccessor(storeID, lineageID string) bool {
 			return false
 		}
 	}
-	return backups.HasSuccessor(srv.cfg.backups.Target, storeID, lineageID, time.Now(), srv.log)
+	return backups.HasSuccessor(srv.cfg.backups.Target, storeID, lineageID, srv.log)
 }
 
 // maxFailoverTime is shorter than the 22 s of silence after which a restored server takes over.

@@ -31,7 +31,7 @@
   "inboxes.ingress.host" (list (first $name) "one host's name in small letters, without a scheme, port or wildcard, such as in.example.com")
   "inboxes.ingress.tlsSecret" $name
   "backup.to" (list `s3://[^/]+.*|/.+` "s3://bucket/prefix, or a directory such as /backups")
-  "backup.schedule" (list `\s*((CRON_)?TZ=\S+\s+)?(@.+|\S+(\s+\S+){4})\s*` "five cron fields, such as \"0 3 * * *\"")
+  "backup.schedule" (list `auto|\s*((CRON_)?TZ=\S+\s+)?(@.+|\S+(\s+\S+){4})\s*` "five cron fields, such as \"0 3 * * *\", or auto")
   "backup.existingClaim" $name
   "backup.s3.endpoint" (list `(https?://|\$\().+` "a URL, such as https://s3.example.com")
   "backup.s3.existingSecret" $name

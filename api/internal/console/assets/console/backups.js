@@ -11,6 +11,7 @@ import { may, serverAPI } from "./session.js";
  * @property {string} target
  * @property {{created_at: string, bytes: number} | null} last
  * @property {string} next_at
+ * @property {string} [next_by]
  * @property {boolean} running
  * @property {number} [other_stores]
  * @property {{whole_until: string, error?: string}} [log]
@@ -24,12 +25,12 @@ import { may, serverAPI } from "./session.js";
 export function backupFacts(backups, isCopy) {
   if (isCopy) return [["Last backup", "None until the server is activated"]];
   if (!backups) return [["Last backup", ["Not scheduled", h("small", {}, "The server's --backup-to schedules backups.")]]];
-  const { last, target, running, next_at: next, other_stores: others, log } = backups;
+  const { last, target, running, next_at: next, next_by: latest, other_stores: others, log } = backups;
   const beside = others ? `, beside ${count(others, "other store")}` : "";
   return [
     ["Last backup", [
       last ? [time(last.created_at), `, ${bytes(last.bytes)}`] : "None known",
-      h("small", {}, `In ${target}${beside}. `, running ? "One is running." : ["Next: ", time(next), "."]),
+      h("small", {}, `In ${target}${beside}. `, running ? "One is running." : [latest ? "Next at the latest: " : "Next: ", time(latest ?? next), "."]),
     ]],
     ["Continuous backup up to", log && [time(log.whole_until), h("small", {}, log.error ?? "A restore has everything before that time.")]],
   ];
