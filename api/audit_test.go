@@ -22,7 +22,7 @@ import (
 // unaudited lists the routes that are not a GET and leave no entry, with the reason.
 var unaudited = byPlace(map[string][]string{
 	"traffic, which has its own history": {
-		"POST /v1/send", "POST /v1/send/batch", "POST /api/v1/app/{app}/msg",
+		"POST /v1/send", "POST /v1/send/batch", "POST /v1/events/test", "POST /api/v1/app/{app}/msg",
 		"POST /v2/publish/{destination...}", "POST /v2/enqueue/{queue}/{destination...}", "POST /v2/batch",
 		"POST /api/v1/app/{app}/endpoint/{endpoint}/send-example", "POST /api/v1/app/{app}/endpoint/{endpoint}/send-test",
 		"POST /in/{token}", "PUT /in/{token}", "POST /api/v1/app/{app}/polling-endpoint/{endpoint}/consumer/{consumer}/commit",

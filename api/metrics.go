@@ -39,12 +39,13 @@ type apiMetrics struct {
 // routeMetrics count the responses of one route.
 type routeMetrics struct {
 	codes   [600]*metrics.Counter
-	latency *metrics.PrometheusHistogram
+	latency func() *metrics.PrometheusHistogram // creates it at the first request, since most routes get none
 }
 
 func newMetrics(set *metrics.Set, router *web.Router) *apiMetrics {
 	m := &apiMetrics{set: set, routes: make([]atomic.Pointer[routeMetrics], len(router.Resources))}
 	m.unknown = m.newRoute("other", codes)
+	m.unknown.latency() // so that the first scrape has the metric's name
 	for _, r := range router.Resources {
 		if !r.Dialect.LazyMetrics {
 			m.addRoute(r)
@@ -75,7 +76,7 @@ func (m *apiMetrics) newRoute(path string, codes []int) *routeMetrics {
 		rm.codes[code] = m.set.NewCounter(name)
 	}
 	name := fmt.Sprintf("harepost_api_request_duration_seconds{route=%q}", path)
-	rm.latency = m.set.NewPrometheusHistogramExt(name, latencyBounds)
+	rm.latency = sync.OnceValue(func() *metrics.PrometheusHistogram { return m.set.NewPrometheusHistogramExt(name, latencyBounds) })
 	return rm
 }
 
@@ -91,7 +92,7 @@ func (m *apiMetrics) observe(r *web.Resource, code int, took time.Duration) {
 		code = 0
 	}
 	rm.codes[code].Inc()
-	rm.latency.Update(took.Seconds())
+	rm.latency().Update(took.Seconds())
 }
 
 // metricsPageBytes is the estimated size of a scrape.

@@ -403,6 +403,7 @@ func (r *tour) refusedBackup(s, closed *testServer) {
 	r.ask(closed, 403, "POST", "/v1/sources/{name}/refused/retry", "S", adminToken, "")
 	r.ask(closed, 403, "DELETE", "/v1/sources/{name}/refused", "S", adminToken, "")
 	r.ask(closed, 403, "POST", "/v1/activate", "", adminToken, "")
+	r.ask(closed, 403, "POST", "/v1/events/test", "", adminToken, "")
 	r.ask(closed, 403, "POST", "/v1/scrub", "", adminToken, "")
 	r.ask(closed, 403, "POST", "/v1/scrub/node", "", adminToken, `{"index":0}`)
 	b, err := s.engine.Backup(s.env.Context)

@@ -261,6 +261,7 @@ func TestMetricsPage(t *testing.T) {
 		}
 	}
 	// Unknown paths add no series.
+	a = s.do("GET", "/metrics", "", "") // with the histogram of the first scrape
 	for i := range 50 {
 		s.do("GET", fmt.Sprintf("/nowhere/%d", i), "", "").refused(404)
 	}

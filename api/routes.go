@@ -59,6 +59,12 @@ func (s *Server) routes(own *native.Handlers, fanOut *svix.API) []web.Route {
 				"cannot be undone. Stop the original first, or both deliver. On any other server it changes nothing.",
 			OptionalIn: "Nothing", Out: web.Out(200, "Activation", "The server is active."),
 		}},
+		{Method: "POST", Path: "/v1/events/test", Access: admin, Scope: web.Full, Handle: s.testEvents, Doc: web.Doc{
+			ID: "testEvents", Tag: "Operators", Summary: "Send a test event to the operator",
+			Description: "Sends the operator event `events.test` to `--events-url`, with a single attempt. Read the result with " +
+				"`GET /v1/deliveries/{id}` and the `account_id` of the response.",
+			OptionalIn: "Nothing", Out: web.Out(202, "TestEvent", "The event is accepted."), Responses: []string{"NoEventsURL"},
+		}},
 		{Method: "POST", Path: "/v1/scrub", Access: admin, Scope: web.Full, Handle: s.scrub, Doc: web.Doc{
 			ID: "scrub", Tag: "Operators", Summary: "Remove erased data from the disks",
 			Description: "Removes expunged, expired and deleted data from the files of every node, which otherwise happens within 24 hours. The request " +

@@ -1,6 +1,11 @@
 package api
 
-import "strings"
+import (
+	"strings"
+
+	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/test/must"
+)
 
 // successes provokes every documented success response.
 func (r *tour) successes() {
@@ -32,6 +37,10 @@ func (r *tour) successes() {
 	r.ask(s, 202, "POST", "/v1/backups", "", adminToken, "")
 	r.ask(s, 200, "GET", "/v1/backups", "", adminToken, "")
 	r.ask(s, 200, "POST", "/v1/activate", "", adminToken, "")
+	r.ask(s, 409, "POST", "/v1/events/test", "", adminToken, "")
+	events, err := OperatorTarget("http://127.0.0.1:9/", true)
+	must.NoError(r.t, err)
+	r.ask(startServer(r.t, Options{}, func(o *engine.Options) { o.Events.Target = &events }), 202, "POST", "/v1/events/test", "", adminToken, "")
 	r.ask(s, 200, "POST", "/v1/scrub", "", adminToken, "")
 	r.ask(s, 200, "POST", "/v1/scrub/node", "", adminToken, `{"index":0}`)
 	r.ask(s, 204, "DELETE", "/v1/accounts/{id}", id, adminToken, "")

@@ -22,8 +22,9 @@ type Condition struct {
 		Application *ApplicationName `json:"application"`
 	} `json:"subject"`
 	Since    time.Time `json:"since"`
-	Count    int64     `json:"count"` // of what the kind counts, such as waiting deliveries
-	Cause    string    `json:"cause"` // a sentence that names the subject
+	Count    int64     `json:"count"`              // of what the kind counts, such as waiting deliveries
+	Cause    string    `json:"cause"`              // a sentence that names the subject
+	CauseID  string    `json:"cause_id,omitempty"` // the same for the conditions that one receiver has caused: the ID of their root
 	NextStep struct {
 		Text    string `json:"text"`
 		Command string `json:"command"` // empty if the step is outside Harepost

@@ -27,7 +27,9 @@ func (e *Engine) newBoard() *condition.Board {
 
 	// Destinations, queues and schedules.
 	b.Register("accounts", condition.Accounts, e.accounts.ReportSuspended)
-	b.Register("destinations", condition.Accounts, destinations.NewReporter(e.destinations, e.stats).Report)
+	ofDestinations := destinations.NewReporter(e.destinations, e.stats)
+	b.Register("destinations", condition.Accounts, ofDestinations.Report)
+	b.Register("waiting retries", condition.Accounts, ofDestinations.ReportRetries)
 	b.Register("dead letters", condition.Accounts, e.deadLetters.Report)
 	b.Register("queues", condition.Accounts, e.queues.Report)
 	b.Register("schedules", condition.Accounts, e.schedules.Report)

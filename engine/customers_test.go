@@ -2,6 +2,7 @@ package engine
 
 import (
 	"bytes"
+	"fmt"
 	"log/slog"
 	"strings"
 	"sync"
@@ -206,7 +207,8 @@ func TestFailingEndpointIsNamedInEventsAndMetrics(t *testing.T) {
 			}
 		}
 	}
-	check(log.String(), "hidden", `"uid":"shop","name":"Shop"`, `"url":"`+url+`"`, `"console_url":"`+link+`"`, `"detail":"500 Internal Server Error"`)
+	check(log.String(), `/hook"`, `"uid":"shop","name":"Shop"`, `"url":"`+fmt.Sprint("http://127.0.0.1:", target.Port)+`"`)
+	check(log.String(), "hidden", `"console_url":"`+link+`"`, `"detail":"500 Internal Server Error"`)
 
 	metrics := func() string {
 		var page strings.Builder

@@ -7,6 +7,7 @@ import (
 
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/monitoring/events"
+	"github.com/harepost/harepost/engine/state"
 )
 
 // OperatorAccount is the reserved account that sends operator events. It is created at the first
@@ -27,22 +28,41 @@ var eventPolicy = Policy{
 	MaxAttempts: 20, BaseDelay: time.Second, MaxDelay: time.Hour, Timeout: 10 * time.Second, RespectRetryAfter: true,
 }
 
-// sendEvent accepts an operator event as a signed delivery of OperatorAccount. It does so at
-// the data's limit too, which the operator must hear of.
+// sendEvent is the events.SendFunc.
 func (e *Engine) sendEvent(ctx context.Context, body []byte, labels ...string) error {
+	_, err := e.acceptEvent(ctx, body, eventPolicy, labels)
+	return err
+}
+
+// sendTestEvent implements services.Private.SendTestEvent.
+func (e *Engine) sendTestEvent(ctx context.Context) (DeliveryID, error) {
+	target, once := e.opts.Events.Target, eventPolicy
+	if target == nil {
+		return DeliveryID{}, nil
+	}
+	once.MaxAttempts = 1
+	r, err := e.acceptEvent(ctx, e.events.TestBody(), once, []string{core.TestEvent})
+	if err == nil { // earlier events may have opened the breaker
+		e.dispatcher().Probe(state.Lane{Account: OperatorAccount, Destination: target.Destination()})
+	}
+	return r.ID, err
+}
+
+// acceptEvent accepts an operator event as a signed delivery of OperatorAccount. It does so at
+// the data's limit too, which the operator must hear of.
+func (e *Engine) acceptEvent(ctx context.Context, body []byte, policy Policy, labels []string) (Receipt, error) {
 	term := e.core.Term()
 	if err := e.Ready(); err != nil && (!errors.Is(err, ErrStorageFull) || e.space.IsShort()) {
-		return err
+		return Receipt{}, err
 	}
-	_, err := e.sendInTerm(ctx, OperatorAccount, term, &Send{
+	return e.sendInTerm(ctx, OperatorAccount, term, &Send{
 		Target:  *e.opts.Events.Target,
 		Method:  "POST",
 		Headers: []Header{{Name: "Content-Type", Value: "application/json"}},
 		Body:    body,
-		Policy:  eventPolicy,
+		Policy:  policy,
 		Sign:    true,
 		Labels:  labels,
 		isEvent: true,
 	})
-	return err
 }

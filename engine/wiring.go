@@ -66,7 +66,7 @@ func newEngine(dir string, o Options) *Engine {
 	e.conditions = e.newBoard()
 	e.events = events.New(e.core, o.Events, events.Sources{
 		Board: e.conditions, Reads: e.reads, Inspect: e.inspector, NameOf: e.destinations.NameOf,
-		AppOf: e.catalog.AppOfEndpoint, IsCustomer: e.catalog.IsCustomer,
+		AppOf: e.catalog.AppOfEndpoint, IsCustomer: e.catalog.IsCustomer, ConsoleURL: o.ConsoleURL,
 	}, e.sendEvent)
 	e.doors, e.private = e.newDoors(), e.newPrivate()
 	e.registerGauges()

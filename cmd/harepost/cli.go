@@ -57,6 +57,7 @@ type cli struct {
 	Top            commands.TopCmd            `cmd:"" task:"operate" brief:"" help:"Watch the destinations with the most pending deliveries."`
 	Audit          commands.AuditCmd          `cmd:"" task:"operate" brief:"" help:"List who changed what and when."`
 	Cluster        clusterCmd                 `cmd:"" task:"operate" brief:"" help:"Inspect and manage a cluster."`
+	Events         commands.EventsCmd         `cmd:"" task:"operate" brief:"" help:"Test that operator events reach you (needs the admin token)."`
 	Sources        commands.SourcesCmd        `cmd:"" task:"operate" brief:"" help:"Inspect outbox tables and streams, and their refused requests (needs the admin token)."`
 	OperatorTokens commands.OperatorTokensCmd `cmd:"" task:"operate" brief:"" help:"Manage tokens that only read or only take backups (needs the admin token)."`
 

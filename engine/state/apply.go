@@ -83,6 +83,7 @@ type Attempted struct {
 	Succeeded bool            // a delivery can also be delivered because an earlier attempt succeeded
 	Endpoint  fanout.ID       // zero for a send
 	Paused    bool            // its named queue is paused, so a retry is in no disk queue
+	Test      bool            // its message is a test event or an example
 }
 
 // An applier turns log entries into Pebble batches. Only one goroutine may use it.

@@ -36,7 +36,8 @@ func (ap *applier) applyAttempt(b *writeBatch, e *Entry) error {
 	ap.messages.attempted, b.paused, b.attempt = fanout.ID{}, false, attemptRecords{}
 	e.Ignored, err = ap.recordAttempt(b, &c)
 	e.attempt = b.attempt
-	e.Attempted = Attempted{c.Account, c.Status, c.UpdatedAt, delivery.ReadLatency(c.Record), c.NextDue, succeeded, ap.messages.attempted, b.paused}
+	isTest := ap.messages.attemptedTest && !ap.messages.attempted.IsZero()
+	e.Attempted = Attempted{c.Account, c.Status, c.UpdatedAt, delivery.ReadLatency(c.Record), c.NextDue, succeeded, ap.messages.attempted, b.paused, isTest}
 	if err != nil || e.Ignored {
 		return err
 	}

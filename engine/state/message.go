@@ -51,7 +51,8 @@ func (s *State) EventID(rec *delivery.Record) (string, error) {
 type messageWriter struct {
 	applier *applier
 
-	attempted fanout.ID // the endpoint of the last attempt that was added to the history
+	attempted     fanout.ID // the endpoint of the last attempt that was added to the history
+	attemptedTest bool      // that attempt is of a test event
 
 	// Scratch values.
 	record   delivery.Record
@@ -249,7 +250,7 @@ func (mw *messageWriter) noteAttempt(b *writeBatch, c *command.Attempt, w *deliv
 	case c.URL == "":
 		return mw.applier.history.End(b.Batch, d)
 	}
-	mw.attempted = d.Endpoint
+	mw.attempted, mw.attemptedTest = d.Endpoint, mw.record.Message.Test
 	r := wire.NewReader(c.Record)
 	attempt := delivery.ReadAttempt(&r) // validated with the command
 	attempt.ResponseBody, attempt.NextAttemptAt = c.Response, time.UnixMilli(c.NextDue).UTC()

@@ -193,6 +193,7 @@ func (b *Board) list(scope Scope, term uint64, seen map[string]time.Time) List {
 		}
 	}
 	slices.SortFunc(l.Conditions, compare)
+	linkCauses(l.Conditions)
 	return l
 }
 

@@ -33,7 +33,14 @@ type Condition struct {
 	Detail    string    // the server's explanation of Code
 	ExpiresAt time.Time // of a certificate
 
-	isSummedUp bool // set by the board; see Scope.sumsUp
+	// Receiver names the company's own receiver whose failure has caused the condition: its scheme, host and
+	// port, or a flow. It is empty if there is none, or more than one.
+	Receiver string
+	// LatestAt is when the last of the counted things has happened, or zero if the reporter does not know.
+	LatestAt time.Time
+
+	causeID    string // set by the board; see linkCauses
+	isSummedUp bool   // set by the board; see Scope.sumsUp
 }
 
 // Severity returns the severity that c has in its list.

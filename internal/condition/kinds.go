@@ -163,6 +163,8 @@ var (
 		"Raise its parallelism, unless that limit is intended."})
 	DestinationThrottled = declare(Kind{"destination_throttled", Notice, Account, false, "destination", "Throttled",
 		"Deliveries speed up by themselves when the receiver takes more."})
+	RetriesWaiting = declare(Kind{"retries_waiting", Notice, Account, false, "destination", "Backlog waits",
+		"Retry them now, or let them wait for their planned retries."})
 	DeliveriesOverdue = declare(Kind{"deliveries_overdue", Warning, Account, false, "destination", "Deliveries overdue",
 		"Look at what the oldest delivery waits for."})
 	OrderBlocked = declare(Kind{"order_blocked", Warning, Account, false, "order", "Order blocked",

@@ -27,6 +27,8 @@ type View struct {
 	Count int64 `json:"count" schema:"minimum: 1"`
 	// A sentence that names the subject
 	Cause string `json:"cause" schema:"maxLength: 131072"`
+	// If one of the company's receivers has caused several conditions, each has here the id of the condition that describes the failure best
+	CauseID string `json:"cause_id,omitzero" schema:"maxLength: 25, examples: [cond_3f9a61c07be2d8459c01]"`
 	// What to do
 	NextStep stepView `json:"next_step"`
 }
@@ -75,7 +77,7 @@ func (c *Condition) Show(scope *Scope, accountID string) View {
 	}
 	v := View{
 		ID: c.ID(), Kind: c.Kind.Name, Severity: c.Severity(), Owner: c.Owner(), Title: c.Kind.Title,
-		Since: c.Since, Count: c.Count, Cause: c.Cause,
+		Since: c.Since, Count: c.Count, Cause: c.Cause, CauseID: c.causeID,
 		Subject: subjectView{Type: s.Type, ID: orNull(s.ID), Node: orNull(s.Node)}, NextStep: stepView{c.adviceFor(scope), orNull(command)},
 	}
 	if c.Kind.Audience == Affected && !scope.Operator { // the cause may name the operator's hosts

@@ -9,6 +9,8 @@ package customer
 import (
 	"strings"
 	"time"
+
+	"github.com/harepost/harepost/internal/weburl"
 )
 
 // A Service reports on the customers of an engine. Package engine/internal/monitoring/customers documents its
@@ -45,7 +47,7 @@ type Endpoint struct {
 	URL     string // its user name and password are masked
 }
 
-// URLWithoutQuery returns the URL for logs, events and metrics, because a query often has a token.
+// URLWithoutQuery returns the URL for conditions, events and metrics, because a query often has a token.
 func (e *Endpoint) URLWithoutQuery() string {
 	url, _, _ := strings.Cut(e.URL, "?")
 	return url
@@ -64,7 +66,7 @@ func (r *Report) LogArgs() []any {
 	if r == nil {
 		return nil
 	}
-	args := []any{"customer", r.App.Name, "url", r.Endpoint.URLWithoutQuery()}
+	args := []any{"customer", r.App.Name, "url", weburl.WithoutPaths(r.Endpoint.URL)}
 	if r.ConsoleURL != "" {
 		args = append(args, "console_url", r.ConsoleURL)
 	}

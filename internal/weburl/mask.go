@@ -1,6 +1,9 @@
 package weburl
 
-import "strings"
+import (
+	"regexp"
+	"strings"
+)
 
 // Masked replaces a credential wherever it is shown.
 const Masked = "***"
@@ -42,3 +45,10 @@ func hasValidPort(authority string) bool {
 	_, port, found := strings.Cut(authority, ":")
 	return !found || port != "" && len(port) <= 5 && strings.Trim(port, "0123456789") == ""
 }
+
+// urlInText matches a URL up to the next space. Its groups are the scheme with its slashes, and the host.
+var urlInText = regexp.MustCompile(`(?i)(https?://)(?:[^/\s]*@)?([^/?#\s]*)\S*`)
+
+// WithoutPaths cuts each URL in a text down to its scheme, host and port. The path of a URL for Slack or
+// Discord is its secret.
+func WithoutPaths(text string) string { return urlInText.ReplaceAllString(text, "$1$2") }

@@ -7,6 +7,7 @@ import (
 	"net/http/httptest"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -71,5 +72,69 @@ func TestDeadLettersSendOperatorEvent(t *testing.T) {
 			t.Errorf("the event as a delivery: %d %s", status, text)
 		}
 		s.stop()
+	}
+}
+
+func TestEventsTestReportsItsAttemptAndLeavesNoAlarm(t *testing.T) {
+	t.Parallel()
+	var isRevoked atomic.Bool
+	slack := startReceiver(t, func(w http.ResponseWriter, r *http.Request) {
+		var message struct{ Text string }
+		if json.NewDecoder(r.Body).Decode(&message) != nil || message.Text == "" {
+			http.Error(w, "no_text", http.StatusBadRequest)
+		} else if isRevoked.Load() {
+			http.Error(w, "no_service", http.StatusNotFound)
+		}
+	})
+	run := func(s *serverProcess, status int, text string, args ...string) {
+		t.Helper()
+		r := runProcess(t, []string{"HAREPOST_URL=" + s.URL, "HAREPOST_ADMIN_TOKEN=" + testAdminToken}, args...)
+		if out := r.Stdout + r.Stderr; r.Status != status || !strings.Contains(out, text) || strings.Contains(out+s.logs(), "T0/B0") {
+			t.Errorf("%v exits with %d, want %d and %q:\n%s", args, r.Status, status, text, out)
+		}
+	}
+	s := startServer(t, "--dev", "--admin-token", testAdminToken, "--events-url", slack.URL()+"/services/T0/B0/secret")
+	isRevoked.Store(true)
+	run(s, 6, "no_service", "events", "test")
+	isRevoked.Store(false)
+	run(s, 0, "has accepted the test event", "events", "test")
+	run(s, 0, "no error and no warning", "status", "--strict")
+	run(startServer(t, "--dev", "--admin-token", testAdminToken), 9, "start it with --events-url", "events", "test")
+}
+
+func TestCommandsLeadFromOneFailingReceiverToItsBacklog(t *testing.T) {
+	t.Parallel()
+	var isFixed atomic.Bool
+	handler := startReceiver(t, func(w http.ResponseWriter, _ *http.Request) {
+		if !isFixed.Load() {
+			w.WriteHeader(http.StatusInternalServerError)
+		}
+	})
+	s := startServer(t, "--dev")
+	run := func(args ...string) string {
+		r := runProcess(t, []string{"HAREPOST_URL=" + s.URL, "HAREPOST_API_KEY=" + s.devKey()}, args...)
+		return r.Stdout + r.Stderr
+	}
+	await := func(text string, args ...string) (out string) {
+		t.Helper()
+		cmdtest.Eventually(t, text, func() string { out = run(args...); return out })
+		return out
+	}
+	run("send", handler.URL(), "--data={}", "--base-delay=30m", "--jitter=none")
+	await("retrying", "deliveries", "list")
+	await("1 delivery is still retrying. To retry now, run `harepost deliveries run --status retrying`", "dead-letters", "replay")
+	run("send", handler.URL(), "--data={}", "--max-attempts=1", "--wait")
+	if out := await("Same cause: The account dev has 1 dead letter.", "status"); strings.Count(out, "warning ") != 1 {
+		t.Errorf("want one warning:\n%s", out)
+	}
+
+	isFixed.Store(true)
+	run("dead-letters", "replay")
+	_, command, _ := strings.Cut(await("works again, but 1 delivery waits for a retry", "status"), "harepost deliveries run")
+	command, _, _ = strings.Cut(command, "\n")
+	run(strings.Fields("deliveries run" + command)...)
+	await("2 delivered", "status")
+	if out := run("status"); strings.Contains(out, "works again") {
+		t.Errorf("the notice stays:\n%s", out)
 	}
 }

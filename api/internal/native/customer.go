@@ -11,6 +11,7 @@ import (
 type customerJSON struct {
 	App      appJSON      `json:"application"`
 	Endpoint endpointJSON `json:"endpoint"`
+	IsInbox  bool         `json:"inbox,omitzero" schema:"examples: [true]"` // True if the application is an inbox, whose endpoints are your own handlers
 }
 
 type appJSON struct {
@@ -32,7 +33,7 @@ func showCustomer(c *customer.Customer) *customerJSON {
 	if c == nil {
 		return nil
 	}
-	return &customerJSON{showApp(&c.App), endpointJSON{c.Endpoint.ID, jsonenc.OrNull(c.Endpoint.UID), c.Endpoint.URL}}
+	return &customerJSON{showApp(&c.App), endpointJSON{c.Endpoint.ID, jsonenc.OrNull(c.Endpoint.UID), c.Endpoint.URL}, c.IsInbox}
 }
 
 // customerOf returns the customer of a delivery's endpoint, or nil for a send or a deleted endpoint.

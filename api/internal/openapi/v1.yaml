@@ -403,6 +403,10 @@ components:
       x-status: 409
       description: The server runs without --backup-to, or a backup is requested while one is running.
       content: {application/json: {schema: {$ref: Error}, example: {error: the server has no target for backups, detail: 'start it with --backup-to, or download a backup with `harepost backup FILE`'}}}
+    NoEventsURL:
+      x-status: 409
+      description: The server runs without --events-url.
+      content: {application/json: {schema: {$ref: Error}, example: {error: the server sends no operator events, detail: 'start it with --events-url, such as the URL of a Slack incoming webhook'}}}
     StorageFull:
       x-status: 507
       description: The server's data is at its limit (--max-data-bytes), and no finished deliveries are left to drop. Nothing was accepted. Retry after the seconds in Retry-After.
@@ -711,6 +715,14 @@ components:
       required: [activated]
       properties: {activated: {type: boolean, description: False if the server was no copy}}
       examples: [{activated: true}]
+    TestEvent:
+      type: object
+      description: The delivery of a test event.
+      required: [queue_id, account_id]
+      properties:
+        queue_id: {type: string, pattern: $DeliveryID, description: Id of the delivery}
+        account_id: {type: string, pattern: $AccountID, description: Id of the operator's account}
+      examples: [{queue_id: hr_06k3v9d0g1h2j3k4m5n6p7q8r8, account_id: acc_0000000000002}]
     LastBackup:
       x-go: backups.LastBackup
       description: The newest backup that has been read back.

@@ -145,3 +145,6 @@ func (c *Core) FailedErr() error {
 	}
 	return nil
 }
+
+// TestEvent is the type, and the label, of the operator event that tests the way to a person.
+const TestEvent = "events.test"

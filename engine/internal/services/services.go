@@ -4,6 +4,9 @@
 package services
 
 import (
+	"context"
+
+	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/internal/delivery/polls"
 	"github.com/harepost/harepost/engine/internal/intake/inboxes"
 	"github.com/harepost/harepost/engine/internal/views/stats"
@@ -18,4 +21,7 @@ type Private struct {
 	Inboxes *inboxes.Service
 	Polls   *polls.Service
 	Stats   *stats.Collector
+
+	// SendTestEvent accepts an operator event with a single attempt. The id is zero if events have no target.
+	SendTestEvent func(context.Context) (delivery.ID, error)
 }

@@ -1,6 +1,10 @@
 package commands
 
 import (
+	"fmt"
+	"time"
+
+	"github.com/harepost/harepost/client"
 	"github.com/harepost/harepost/cmd/harepost/internal/remote"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 )
@@ -41,7 +45,22 @@ func (c *deadLettersReplayCmd) Run(sh *terminal.Shell, api *remote.Session) erro
 	confirmed := c.All || c.filterFlags != filterFlags{} || !terminal.IsTerminal(sh.In) || !terminal.IsTerminal(sh.Err)
 	return c.run(sh, api, c.filterFlags, operation{
 		verb: "replay", past: "replayed", confirmation: confirmFlags{Yes: confirmed, DryRun: c.DryRun}, call: api.StartReplay,
+		whenEmpty: func(work client.Bulk) { c.suggestRun(sh, api, work) },
 	})
+}
+
+// suggestRun names the command for the failed deliveries of a filter that are no dead letters yet.
+func (c *deadLettersReplayCmd) suggestRun(sh *terminal.Shell, api *remote.Session, work client.Bulk) {
+	work.Filter.Status, work.All, work.DryRun = "retrying", false, true
+	counted, err := api.ChangeAll(sh.Ctx, work, client.Change{Delay: new(time.Duration)})
+	if err != nil || *counted.Matched == 0 { // it is only a hint
+		return
+	}
+	text := "`harepost deliveries run --status retrying" + c.AccountFlag() + "`"
+	if c.filterFlags != (filterFlags{Status: c.Status}) {
+		text += " with the same filter"
+	}
+	fmt.Fprintf(sh.Err, "No dead letter matches, but %s still retrying. To retry now, run %s.\n", terminal.Plural(*counted.Matched, "delivery is", "deliveries are"), text)
 }
 
 type deadLettersPurgeCmd struct {

@@ -96,7 +96,8 @@ func (c *replaysWatchCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	if err := api.Call(sh.Ctx, http.MethodGet, jobsRoute.Object("job", c.ID), nil, &j); err != nil {
 		return err
 	}
-	return follow(sh, api, j)
+	_, err := follow(sh, api, j)
+	return err
 }
 
 type replaysCancelCmd struct {
@@ -149,6 +150,7 @@ type operation struct {
 	verb, past   string // replay, replayed
 	confirmation confirmFlags
 	call         func(context.Context, client.Bulk) (client.Job, error)
+	whenEmpty    func(client.Bulk) // if not nil, it is called last when no delivery has matched
 }
 
 // Validate rejects a negative rate.
@@ -167,6 +169,12 @@ func (b bulkFlags) run(sh *terminal.Shell, api *remote.Session, flags filterFlag
 	}
 	// Build the filter once, so that "90m" means the same time for the count and the operation.
 	work := client.Bulk{Filter: flags.filter(time.Now()), All: flags == filterFlags{}, RatePerSecond: b.Rate}
+	isEmpty := false
+	defer func() {
+		if isEmpty && op.whenEmpty != nil && !api.JSON {
+			op.whenEmpty(work)
+		}
+	}()
 	if op.confirmation.DryRun || !op.confirmation.Yes {
 		count := work
 		count.DryRun = true
@@ -175,6 +183,7 @@ func (b bulkFlags) run(sh *terminal.Shell, api *remote.Session, flags filterFlag
 			return api.Explain(err)
 		}
 		n := *counted.Matched - counted.Skipped
+		isEmpty = n == 0
 		view.Warn(sh, counted.Warnings...)
 		if counted.Skipped > 0 {
 			view.Warn(sh, deliveriesText(counted.Skipped)+" would be skipped, such as "+counted.SkipReason)
@@ -199,30 +208,32 @@ func (b bulkFlags) run(sh *terminal.Shell, api *remote.Session, flags filterFlag
 	if b.Detach {
 		return jobView.Print(sh, api, j)
 	}
-	return follow(sh, api, j)
+	j, err = follow(sh, api, j)
+	isEmpty = err == nil && j.Done+j.Skipped == 0
+	return err
 }
 
-// follow shows a job's progress until it finishes, then prints the result.
-func follow(sh *terminal.Shell, api *remote.Session, j client.Job) error {
+// follow shows a job's progress until it finishes, then prints and returns the result.
+func follow(sh *terminal.Shell, api *remote.Session, j client.Job) (client.Job, error) {
 	bar := terminal.NewProgress(sh.Err, j.Kind, time.Now())
 	j, err := api.WaitJob(sh.Ctx, j, func(j client.Job) { bar.Show(jobCounts(j), time.Now()) })
 	bar.End()
 	switch {
 	case errors.Is(err, context.Canceled):
-		return exit.With(exit.Failed, fmt.Errorf("stopped watching, but %s is still running: harepost jobs watch %s, or cancel %s", j.JobID, j.JobID, j.JobID))
+		return j, exit.With(exit.Failed, fmt.Errorf("stopped watching, but %s is still running: harepost jobs watch %s, or cancel %s", j.JobID, j.JobID, j.JobID))
 	case err != nil:
-		return api.Explain(err)
+		return j, api.Explain(err)
 	}
 	if err := jobView.Print(sh, api, j); err != nil {
-		return err
+		return j, err
 	}
 	if j.Change != nil && j.Skipped > 0 {
 		view.Warn(sh, "some deliveries were skipped: the same change with --dry-run shows why, unless they had finished")
 	}
 	if j.Status != client.JobDone {
-		return exit.With(exit.Failed, fmt.Errorf("%s was %s before it finished", j.JobID, j.Status))
+		return j, exit.With(exit.Failed, fmt.Errorf("%s was %s before it finished", j.JobID, j.Status))
 	}
-	return nil
+	return j, nil
 }
 
 // jobCounts returns the progress of a job.

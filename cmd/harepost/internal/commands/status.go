@@ -75,6 +75,9 @@ type entry struct {
 	kind   string // empty unless it is a condition
 	facts  string // such as since when
 	advice string
+
+	causeID string // shared with the other conditions of its cause, or empty
+	isRoot  bool   // the others follow from this condition
 }
 
 // noticesThatWarn are findings, because release 0.3.0 reports them as warnings.
@@ -199,13 +202,18 @@ func (s *survey) printRows(w io.Writer) {
 func (s *survey) printEntries(w io.Writer) {
 	p := terminal.PainterFor(w)
 	paint := map[condition.Severity]func(string) string{condition.Error: p.Red, condition.Warning: p.Yellow, condition.Notice: p.Dim}
-	for i, e := range s.entries {
+	roots, effects := groupByCause(s.entries)
+	for i, e := range roots {
 		fmt.Fprintf(w, "%s %s\n", paint[e.Severity](fmt.Sprintf("%-8s", e.Severity)), terminal.Printable(e.Text))
 		printIndented(w, e.facts, p.Dim)
-		if i == 0 || e.advice != s.entries[i-1].advice {
+		if i == 0 || e.advice != roots[i-1].advice {
 			printIndented(w, e.advice, p.Dim)
 		}
 		printIndented(w, e.Command, p.Bold)
+		for _, effect := range effects[e.causeID] {
+			printIndented(w, "Same cause: "+effect.Text, nil)
+			printIndented(w, effect.Command, p.Bold)
+		}
 	}
 	s.printCustomers(w)
 	isCalm := s.Verdict != condition.Error && s.Verdict != condition.Warning

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/harepost/harepost/client"
@@ -47,6 +48,7 @@ func (s *survey) readConditions() error {
 	for _, c := range list.Data {
 		e := conditionEntry(c.Kind, c.Severity, c.Cause, c.NextStep.Command)
 		e.facts, e.advice = "since "+terminal.MomentText(&c.Since, s.now), c.NextStep.Text
+		e.causeID, e.isRoot = c.CauseID, c.CauseID == c.ID
 		if a := c.Subject.Account; a != nil && o.AllAccounts {
 			e.facts += ", account " + cmp.Or(a.Name, a.ID)
 		}
@@ -73,6 +75,19 @@ func (s *survey) readConditions() error {
 		s.add(conditionEntry(k.Kind, k.Severity, text+".", command))
 	}
 	return nil
+}
+
+// groupByCause separates the entries that follow from another listed entry, by the id of their cause.
+func groupByCause(entries []entry) (roots []entry, effects map[string][]entry) {
+	effects = make(map[string][]entry)
+	for _, e := range entries {
+		if !e.isRoot && e.causeID != "" && slices.ContainsFunc(entries, func(root entry) bool { return root.isRoot && root.causeID == e.causeID }) {
+			effects[e.causeID] = append(effects[e.causeID], e)
+		} else {
+			roots = append(roots, e)
+		}
+	}
+	return roots, effects
 }
 
 // printCustomers summarizes customers' conditions. With --kind, it lists the conditions of that kind.

@@ -74,6 +74,15 @@ func (o AdminFlags) ProvideSession() (*Session, error) {
 	return o.Flags.Dial("", token)
 }
 
+// DialOperatorAccount is like ProvideSession, but also uses the admin token as the API key of the operator's account.
+func (o AdminFlags) DialOperatorAccount() (*Session, error) {
+	token, err := o.requiredToken()
+	if err != nil {
+		return nil, err
+	}
+	return o.Dial(token, token)
+}
+
 // DialOptional is ProvideSession for a request that may not need the admin token.
 func (o AdminFlags) DialOptional() (*Session, error) {
 	if !o.HasToken() {

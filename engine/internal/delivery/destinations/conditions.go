@@ -160,7 +160,7 @@ func (r *Reporter) reportFailing(s *condition.Survey, explained map[state.Lane]b
 			cause = "HTTP " + strconv.Itoa(streak.HTTPStatus)
 		}
 		c := condition.Condition{
-			Kind: condition.DestinationFailing, Subject: subject, Count: pending, Code: streak.Code,
+			Kind: condition.DestinationFailing, Subject: subject, Count: pending, Code: streak.Code, Receiver: subject.ID,
 			Cause: text + " is failing: " + cause + waiting(pending), Command: condition.Command("destinations get", subject.ID),
 		}
 		if !isListed { // as after a restart, when only its dead letters are left

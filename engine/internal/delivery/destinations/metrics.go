@@ -32,6 +32,8 @@ type laneScan struct {
 	behindConfigured int // how many of them have their own parallelism
 
 	late []scheduler.LaneKey // lanes with a delivery that has been due for throttledAfter
+
+	stored []scheduler.LaneKey // lanes with deliveries on disk, whose last attempt in this term has not failed
 }
 
 // A topLane is a lane with pending deliveries.
@@ -61,6 +63,9 @@ func (s *Service) UpdateMetrics() {
 		l := topLane{key: v.Key, pending: int64(v.Young), inFlight: v.InFlight}
 		if b, ok := s.core.State().Backlog(schedbridge.StateLane(v.Key)); ok {
 			l.pending += b.Pending
+			if v.Ended > 0 && v.FailingSince == 0 {
+				w.stored = append(w.stored, v.Key)
+			}
 		}
 		if v.Waits && v.OldestDue <= now {
 			l.oldestDue = v.OldestDue

@@ -50,8 +50,25 @@ func (w *attempter) classify(made *delivery.Attempt) {
 		w.ended.Took += res.Response.BodyDuration // it has kept its slot
 	}
 	o.Core.Metrics.ObserveAttempt(made, res.Connected)
-	if made.Outcome != delivery.OutcomeDelivered {
+	switch {
+	case made.Outcome == delivery.OutcomeDelivered:
+	case rec.Message.Test:
+		w.excuseFailedTest()
+	default:
 		o.Destinations.NoteFailure(rec, w.url, made)
+	}
+}
+
+// unsignedTestWarning explains the refusal of a test event by an inbox's handler.
+const unsignedTestWarning = "a test event lacks the provider's signature, so a handler that verifies it is expected to refuse it: to test the handler, replay a real message"
+
+// excuseFailedTest keeps the failure of a test event from counting against its endpoint.
+func (w *attempter) excuseFailedTest() {
+	if w.ended.RetryAfter == 0 { // a pause that the receiver has asked for still holds
+		w.ended.Verdict = scheduler.NoVerdict
+	}
+	if app := w.route.app; !app.IsCustomer() && !app.Operational && w.result.Status >= http.StatusBadRequest {
+		w.warnings = append(w.warnings, unsignedTestWarning)
 	}
 }
 

@@ -29,7 +29,8 @@ type attemptResult struct {
 	unpaced bool // Profile.Unpaced of the delivery
 	paid    bool // the attempt is charged to a customer's budget; see attempter.isPaid
 
-	ofCustomer bool // the delivery is a message to a customer's endpoint
+	ofCustomer   bool // the delivery is a message to a customer's endpoint
+	isFailedTest bool // no alert may count it
 
 	withheld bool // the endpoint's script or filter has canceled the request; this is not a failure
 	filtered bool // the endpoint's filter has canceled the request; implies withheld
@@ -53,6 +54,7 @@ func (w *attempter) encode(lane scheduler.LaneKey, made *delivery.Attempt, statu
 	done.outcome, done.urgent = made.Outcome, w.found.Row.OrderNumber != 0 && status.Final()
 	done.unpaced = w.profile.Unpaced
 	done.ofCustomer = rec.OfMessage() && (w.route.app == nil || w.route.app.IsCustomer())
+	done.isFailedTest = rec.Message.Test && made.Outcome != delivery.OutcomeDelivered
 	done.paid, done.withheld, done.filtered = w.isPaid(), made.Withheld, w.route.ending == filtered
 	c := command.Attempt{
 		Account: account.ID(rec.Account), ID: rec.ID, Number: made.Number, Status: status, UpdatedAt: made.CreatedAt.UnixMilli(),
@@ -167,7 +169,7 @@ func (a *attemptResult) Applied(entry *state.Entry) {
 	if a.filtered {
 		m.Filtered.Inc()
 	}
-	if a.withheld {
+	if a.withheld || a.isFailedTest {
 		m.CountEnd(status)
 	} else {
 		m.CountAttempt(a.outcome, status)
@@ -177,7 +179,7 @@ func (a *attemptResult) Applied(entry *state.Entry) {
 		a.by.opts.Destinations.NotePending(y)
 	}
 	owner := account.ID(a.lane.Account)
-	if status.Dead() && !a.ofCustomer {
+	if status.Dead() && !a.ofCustomer && !a.isFailedTest {
 		a.by.opts.DeadLetters.Note(owner, a.id)
 		if !a.paid && owner != core.OperatorAccount {
 			m.Dead.Add(1)

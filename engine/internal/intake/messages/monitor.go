@@ -115,10 +115,11 @@ func (m *Monitor) AttemptEnded(at *Attempt) [][]byte {
 		m.service.opts.Budgets.RefundAttempt(budget.Payer{Account: at.account(), App: at.Endpoint.App}, at.Record.Message.Tags)
 	}
 	failures := at.Made.Number - 1 - at.Row.Resends.Made - at.ShortPauses
+	isFailedTest := at.Record.Message.Test && at.Status != delivery.Delivered
 	var reported bool // with the endpoint's health
 	if at.Status == delivery.Delivered {
 		reported = m.noteSuccess(at)
-	} else if at.Sent && !at.isAborted() && !at.Disable {
+	} else if at.Sent && !at.isAborted() && !at.Disable && !isFailedTest {
 		reported = m.noteFailure(at)
 	}
 	if at.Disable {
@@ -126,7 +127,7 @@ func (m *Monitor) AttemptEnded(at *Attempt) [][]byte {
 		m.disableAfterAttempt(at, fanout.DisabledByReceiver, func(ep *fanout.Endpoint) bool { return ep.Target == at.Endpoint.Target })
 	}
 	switch {
-	case reported:
+	case reported, isFailedTest:
 		return nil
 	case at.givesUp():
 		return m.encode(fanout.AttemptExhausted, at)

@@ -164,6 +164,7 @@ type endpointReport struct {
 	survey  *condition.Survey
 	subject condition.Subject
 	name    string // the beginning of a cause
+	host    string // see Condition.Receiver
 
 	isRestricted bool
 }
@@ -171,7 +172,7 @@ type endpointReport struct {
 func newEndpointReport(sv *condition.Survey, a account.ID, view *catalog.View, ep *fanout.Endpoint) endpointReport {
 	named := nameEndpoint(cmp.Or(view.Endpoint(ep.ID), ep))
 	r := endpointReport{survey: sv, isRestricted: ep.ByCustomer, subject: condition.Subject{Type: condition.OfEndpoint, ID: named.ID, Account: uint64(a), IsCustomer: view.IsCustomer()}}
-	r.name = "The endpoint " + named.URLWithoutQuery()
+	r.name, r.host = "The endpoint "+named.URLWithoutQuery(), lane.HostName(&ep.Target).Text
 	if ep.Polling {
 		r.name = "The polling endpoint " + cmp.Or(ep.UID, named.ID)
 	}
@@ -196,7 +197,7 @@ func (r *endpointReport) add(kind *condition.Kind, since time.Time, h *customer.
 	c := condition.Condition{Kind: kind, Subject: r.subject, Since: since, Count: h.Waiting, Command: command,
 		Cause: r.name + " " + fmt.Sprintf(format, args...) + "."}
 	if h.Cause != nil {
-		c.Code, c.Detail = h.Cause.Code, h.Cause.Text
+		c.Code, c.Detail, c.Receiver = h.Cause.Code, h.Cause.Text, r.host
 	}
 	if c.Code == condition.CodeBlocked && r.isRestricted {
 		c.Advice = "The endpoint is restricted to public addresses, so its customer must change the URL. " +
@@ -286,7 +287,7 @@ func (s *Service) ReportOrders(sv *condition.Survey) error {
 			}
 			sv.Add(condition.Condition{
 				Kind: condition.OrderBlocked, Subject: condition.Subject{Type: condition.OfDelivery, ID: d.ID.String(), Account: uint64(a)},
-				Since: d.UpdatedAt, Count: int64(waiting), Command: condition.Command("deliveries replay", d.ID.String()),
+				Since: d.UpdatedAt, Count: int64(waiting), Command: condition.Command("deliveries replay", d.ID.String()), Receiver: d.Destination(),
 				Cause: fmt.Sprintf("The failed delivery %s blocks the ordering key %q; %s.", d.ID, d.OrderingKey, behind),
 			})
 			return err

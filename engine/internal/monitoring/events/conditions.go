@@ -52,6 +52,7 @@ type followed struct {
 	hold      time.Duration // the absence after which it is cleared, or forgotten
 	dropped   time.Time     // when its next event last exceeded a share
 	isPresent bool
+	losses    reportedLosses
 }
 
 // passed reports whether d has passed since t. A clock that was set back counts too.
@@ -168,7 +169,7 @@ func (r *Reporter) notePresent(c *condition.Condition, now time.Time) {
 			isNew = isNew && passed(settleTime, f.firstSeen, now)
 		}
 	default:
-		isNew = isNew && passed(settleTime, f.firstSeen, now)
+		isNew = isNew && passed(settleTime, f.firstSeen, now) || !isNew && f.losses.needRepeat(c, now)
 	}
 	r.followed[id], f.isPresent, f.lastSeen = f, true, now
 	if f.hold == warmUpTime || f.raised != nil && passed(flapTime, f.firstSeen, now) {
@@ -205,6 +206,7 @@ func (r *Reporter) raise(f *followed, c *condition.Condition, ev event, now time
 	}
 	if r.reportChange(f, ev, now) {
 		f.raised = &ev
+		f.losses.note(c, now)
 	}
 }
 
@@ -295,6 +297,7 @@ func (r *Reporter) recall(now time.Time) error {
 				r.followed[ev.Condition.ID] = f
 				if ev.State == "raised" {
 					f.raised, f.hold = ev, warmUpTime
+					f.losses.note(&condition.Condition{Count: ev.Condition.Count, LatestAt: ev.At}, ev.At)
 				}
 			}
 		}

@@ -200,3 +200,35 @@ func TestManyConditionsFloodNothingAndHideNothing(t *testing.T) {
 		t.Errorf("%d events count as dropped", n)
 	}
 }
+
+func TestNewLossIsReportedBesideAnOldOne(t *testing.T) {
+	for _, kind := range []*condition.Kind{condition.DeadLetters, condition.InboxLost} {
+		s := newScene(t)
+		c := s.one(kind, "a")
+		lose := func() {
+			if c.Count++; kind == condition.DeadLetters {
+				c.LatestAt = s.now
+			}
+		}
+		lose()
+		s.expect(eventRaised, 20*time.Second, c)
+		lose()
+		s.expect("", 40*time.Second, c)
+		s.expect(eventRaised, 30*time.Second, c)
+		s.expect("", 4*time.Hour, c)
+
+		c.Count-- // one is purged
+		s.expect("", time.Minute, c)
+		lose()
+		s.expect(eventRaised, 10*time.Second, c)
+
+		events := 0
+		for range 4 * 60 {
+			lose()
+			events += len(strings.Fields(s.pass(time.Minute, c)))
+		}
+		if events != 6 { // after 1, 5, 21, 81, 141 and 201 minutes
+			t.Errorf("%s: four hours of losses have %d events", kind.Name, events)
+		}
+	}
+}

@@ -6,14 +6,17 @@ import (
 
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/internal/condition"
 	"github.com/harepost/harepost/internal/customer"
+	"github.com/harepost/harepost/internal/weburl"
 )
 
 // An event is the JSON body of a report to the operator.
 type event struct {
 	Type             string          `json:"type"`
 	At               time.Time       `json:"at"`
+	Text             string          `json:"text,omitempty"` // see Reporter.textOf
 	AccountID        string          `json:"account_id,omitempty"`
 	AppID            string          `json:"app_id,omitempty"`
 	Destination      string          `json:"destination,omitempty"` // as in https://host:port
@@ -116,6 +119,7 @@ const (
 	eventRaised             = "condition.raised"
 	eventCleared            = "condition.cleared"
 	eventDropped            = "events.dropped"
+	eventTest               = core.TestEvent
 )
 
 // formatApp returns the text of an application's id, or "" for zero.
@@ -124,6 +128,20 @@ func formatApp(app fanout.ID) string {
 		return ""
 	}
 	return fanout.AppPrefix.Format(app)
+}
+
+// forLog returns a copy of the event without the paths of URLs, which may be credentials.
+func (ev event) forLog() *event {
+	ev.Detail = weburl.WithoutPaths(ev.Detail)
+	if ev.Customer != nil {
+		ev.Customer = new(*ev.Customer)
+		ev.Customer.Endpoint.URL = weburl.WithoutPaths(ev.Customer.Endpoint.URL)
+	}
+	if ev.Condition != nil {
+		ev.Condition = new(*ev.Condition)
+		ev.Condition.Cause = weburl.WithoutPaths(ev.Condition.Cause)
+	}
+	return &ev
 }
 
 func (ev *event) encode() []byte {

@@ -38,6 +38,8 @@ type Reporter struct {
 	nameOf  func(state.Lane) lane.Name
 	send    SendFunc
 
+	consoleURL string
+
 	appOf      AppFunc
 	isCustomer func(a account.ID, app fanout.ID) bool
 
@@ -88,6 +90,7 @@ type Sources struct {
 	AppOf   AppFunc
 
 	IsCustomer func(a account.ID, app fanout.ID) bool
+	ConsoleURL string // empty if the server does not know it
 }
 
 // New returns a Reporter.
@@ -95,7 +98,7 @@ func New(c *core.Core, o Options, s Sources, send SendFunc) *Reporter {
 	o.withDefaults()
 	return &Reporter{
 		core: c, opts: o, board: s.Board, reads: s.Reads, inspect: s.Inspect, nameOf: s.NameOf, appOf: s.AppOf, send: send,
-		isCustomer: s.IsCustomer, companyShares: newShares(), customerShares: newShares(), dropped: make(map[account.ID]drops),
+		consoleURL: s.ConsoleURL, isCustomer: s.IsCustomer, companyShares: newShares(), customerShares: newShares(), dropped: make(map[account.ID]drops),
 		summaries: quota.New[source](quota.Rate{Burst: 1, Units: 1, Interval: time.Minute}),
 	}
 }
@@ -205,7 +208,8 @@ func (r *Reporter) reportShared(ev event, a account.ID, now time.Time) bool {
 // need no share: their alarms do not flap.
 func (r *Reporter) report(ev event) bool {
 	ev.At = ev.At.UTC().Truncate(time.Millisecond)
-	r.core.Logger.Warn("operator event", "type", ev.Type, "event", json.RawMessage(ev.encode()))
+	r.core.Logger.Warn("operator event", "type", ev.Type, "event", json.RawMessage(ev.forLog().encode()))
+	ev.Text = r.textOf(&ev)
 	switch {
 	case r.opts.Target == nil, ev.logOnly:
 	case len(r.queue) >= maxQueuedEvents:

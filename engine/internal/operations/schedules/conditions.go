@@ -9,6 +9,7 @@ import (
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/internal/stored/record"
+	"github.com/harepost/harepost/engine/lane"
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/internal/condition"
 	"github.com/harepost/harepost/internal/cron"
@@ -97,11 +98,11 @@ func (s *Service) readStored(a account.ID, from []byte) (page []stored, next []b
 }
 
 func (s *Service) reportOne(a account.ID, read *stored, now time.Time, add func(condition.Condition)) error {
-	v := &read.Schedule
+	v, receiver := &read.Schedule, ""
 	raise := func(kind *condition.Kind, since time.Time, count int, verb, text string) {
 		add(condition.Condition{
 			Kind: kind, Subject: condition.Subject{Type: condition.OfSchedule, ID: v.ID, Account: uint64(a)}, Since: since, Count: int64(count),
-			Cause: "The schedule " + v.ID + " " + text + ".", Command: condition.Command("schedules "+verb, v.ID),
+			Cause: "The schedule " + v.ID + " " + text + ".", Command: condition.Command("schedules "+verb, v.ID), Receiver: receiver,
 		})
 	}
 	if read.isMalformed {
@@ -123,9 +124,20 @@ func (s *Service) reportOne(a account.ID, read *stored, now time.Time, add func(
 	failed, err := s.failedRuns(a, v)
 	if n := len(failed); n > 0 {
 		runs := strings.TrimPrefix(phrase.Plural(n, "run has", "runs have"), "1 ")
+		receiver = s.receiverOf(a, v.ID)
 		raise(condition.ScheduleFailing, failed[n-1], n, "get", "is failing: its last "+runs+" not arrived")
 	}
 	return err
+}
+
+// receiverOf returns the destination of a schedule's runs, or "" if its send cannot be read.
+func (s *Service) receiverOf(a account.ID, id string) string {
+	var rec delivery.Record
+	send, err := s.sends.Get(a, id)
+	if err != nil || (&delivery.Row{Record: send.Record}).DecodeRecord(&rec) != nil {
+		return ""
+	}
+	return lane.NameOf(&rec).String()
 }
 
 // whyLate returns what a due run waits for, as a clause.

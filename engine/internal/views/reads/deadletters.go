@@ -13,6 +13,7 @@ import (
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/core"
+	"github.com/harepost/harepost/engine/lane"
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/internal/condition"
 	"github.com/harepost/harepost/internal/phrase"
@@ -47,21 +48,47 @@ type DeadLetters struct {
 
 // A deadCount describes the dead letters of one owner.
 type deadCount struct {
-	n      int
-	oldest time.Time
-	raise  string // see raiseDefault; of the first that has one
+	n              int
+	oldest, newest time.Time
+	raise          string // see raiseDefault; of the first that has one
+	receiver       string // of the company's, if they all have the same; see condition.Condition.Receiver
 }
 
 func (c *deadCount) add(diedAt time.Time) {
 	if c.n == 0 || diedAt.Before(c.oldest) {
 		c.oldest = diedAt
 	}
+	if diedAt.After(c.newest) {
+		c.newest = diedAt
+	}
 	c.n++
 }
 
+// addOwn adds a dead letter of the company.
+func (c *deadCount) addOwn(dir *state.Directory, a account.ID, dead *delivery.Delivery) {
+	receiver := dead.Destination()
+	if !dead.Message.ID.IsZero() { // an endpoint is known by its host, and not by its flow
+		receiver = lane.HostName(&delivery.Target{Scheme: dead.Scheme, Host: dead.Host, Port: dead.Port}).Text
+	}
+	if c.n > 0 && receiver != c.receiver {
+		receiver = ""
+	}
+	c.receiver, c.raise = receiver, cmp.Or(c.raise, raiseDefault(dir, a, dead))
+	c.add(dead.UpdatedAt)
+}
+
+// isTest reports whether a delivery is a test, whose failure is no loss.
+func isTest(a account.ID, d *delivery.Delivery) bool {
+	return d.Message.Test || a == core.OperatorAccount && slices.Contains(d.Labels, core.TestEvent)
+}
+
+// larger returns the count that has more dead letters, with the newest time of both.
 func larger(x, y deadCount) deadCount {
 	if y.n > x.n {
-		return y
+		x, y = y, x
+	}
+	if y.newest.After(x.newest) {
+		x.newest = y.newest
 	}
 	return x
 }
@@ -131,6 +158,7 @@ func (d *DeadLetters) Report(s *condition.Survey) (failure error) {
 			found := condition.Condition{
 				Kind: condition.DeadLetters, Subject: condition.Subject{Type: condition.OfAccount, ID: a.String(), Account: uint64(a), IsCustomer: isCustomer},
 				Since: c.oldest, Count: int64(c.n), Cause: fmt.Sprintf(format, owner.Name, text), Command: condition.Command("dead-letters list"),
+				LatestAt: c.newest, Receiver: c.receiver,
 			}
 			if c.raise != "" {
 				found.Cause += " Sends have run out of " + defaultText + "."
@@ -185,8 +213,8 @@ func (d *DeadLetters) countPage(s *condition.Survey, a account.ID, after deliver
 		page, err = st.List(a, &delivery.Filter{Dead: true}, after, deadPerPage)
 		// A resend of release 0.2.0 is a delivery of its own, and leaves the failed one as it is.
 		page.Deliveries = slices.DeleteFunc(page.Deliveries, func(dead delivery.Delivery) bool {
-			if dead.Message.ID.IsZero() {
-				return false
+			if isTest(a, &dead) || dead.Message.ID.IsZero() {
+				return isTest(a, &dead)
 			}
 			arrived, failure := st.History().Arrived(a, dead.Message.ID, dead.Message.Endpoint)
 			err = cmp.Or(err, failure)
@@ -201,8 +229,7 @@ func (d *DeadLetters) countPage(s *condition.Survey, a account.ID, after deliver
 			counts.customers.add(dead.UpdatedAt)
 			continue
 		}
-		counts.company.add(dead.UpdatedAt)
-		counts.company.raise = cmp.Or(counts.company.raise, raiseDefault(d.core.State().Directory(), a, dead))
+		counts.company.addOwn(d.core.State().Directory(), a, dead)
 		p.remember(dead.ID)
 	}
 	return page.Next, err
@@ -224,8 +251,9 @@ func (d *DeadLetters) countSamples(a account.ID, p *deadPass) (c deadCount, err 
 			if err != nil {
 				return err
 			}
-			c.add(dead.UpdatedAt)
-			c.raise = cmp.Or(c.raise, raiseDefault(st.Directory(), a, &dead))
+			if !isTest(a, &dead) {
+				c.addOwn(st.Directory(), a, &dead)
+			}
 		}
 		return nil
 	})

@@ -67,7 +67,7 @@ func (c *Collector) countCustomers(s *series, ev *event, isOwn bool) {
 		cc.messages.add(Subject{ev.Account, ev.app}, hourOf(ev.At), c.core.TrustedNow)
 	case ev.Succeeded:
 		delete(cc.suspects, ev.Endpoint)
-	default:
+	case !ev.Test:
 		cc.failures.add(Subject{ev.Account, ev.Endpoint}, hourOf(ev.At), c.core.TrustedNow)
 		if isOwn {
 			cc.putSuspect(ev.Endpoint, cc.suspects[ev.Endpoint].add(ev))

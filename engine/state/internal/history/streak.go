@@ -98,6 +98,9 @@ func (at attemptsAt) failure(h hit) (Failure, bool) {
 	if !made.showsFailure() {
 		return Failure{}, false
 	}
+	if m, _ := at.view.message(h.message); m.ReplayFrom == NeverReplayed { // a test event
+		return Failure{}, false
+	}
 	return Failure{
 		ID: made.ID, At: h.id.Time(), Message: h.message, URL: strings.Clone(made.URL),
 		HTTPStatus: made.HTTPStatus, Error: strings.Clone(made.errorText()),

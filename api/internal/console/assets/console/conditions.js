@@ -5,6 +5,7 @@ import { conditionBox, failureNotice, isOfCopy } from "../shared/conditions.js";
 import { h } from "../shared/dom.js";
 import { button, toast } from "../shared/widgets.js";
 import { backUpButton } from "./backups.js";
+import { retryNow } from "./jobs.js";
 import { href, may, serverAPI, session } from "./session.js";
 
 /**
@@ -41,9 +42,10 @@ function subjectPage({ type, id, application: app }) {
  * @param {Condition} condition
  * @returns {Page | undefined}
  */
-function stepPage({ kind, subject: { type, id, application: app } }) {
+function stepPage({ kind, owner, subject: { type, id, application: app } }) {
+  const isFailure = kind === "destination_failing" || kind === "endpoint_failing";
   if (kind === "dead_letters" || kind === "storage_full" || kind === "storage_low") return deadLetters;
-  if (kind === "many_endpoints_failing") return ["Show failures", "/failures"];
+  if (kind === "many_endpoints_failing" || (owner === "company" && isFailure)) return ["Show failures", "/failures"];
   if (kind === "account_suspended" && session.role === "operator") return ["Show accounts", "/accounts"];
   if (isOfCopy({ kind })) return ["Show pending deliveries", "/deliveries", { status: "pending" }];
   if (kind === "backup_lineage_split") return ["Show in the audit trail", "/audit", { action: "lineage", account_id: "" }];
@@ -60,7 +62,13 @@ function stepPage({ kind, subject: { type, id, application: app } }) {
  * @param {Condition} condition
  * @param {() => Promise<void>} refresh
  */
-function stepButton({ kind, subject: { account } }, refresh) {
+function stepButton({ kind, subject: { id, account } }, refresh) {
+  if (kind === "retries_waiting") {
+    return may("support") && button("Retry now", async () => {
+      await retryNow({ account_id: session.role === "operator" ? account?.id : undefined, filter: { destination: id } });
+      await refresh();
+    }, { class: "small primary" });
+  }
   if (kind === "backup_failing" || kind === "backup_overdue") return backUpButton(refresh);
   return kind === "account_suspended" && account && session.role === "operator" && may("full") && button("Resume account", async () => {
     await serverAPI.patch(path`/accounts/${account.id}`, { suspended: false });

@@ -9,7 +9,7 @@ import { table } from "../shared/table.js";
 import { fromNow, time } from "../shared/time.js";
 import { button, empty, notice, pageHeader } from "../shared/widgets.js";
 import { filterForm, readFilter } from "./filters.js";
-import { jobLoader, jobsCard, purgeDialog, replayDialog } from "./jobs.js";
+import { jobLoader, jobsCard, purgeDialog, replayDialog, retryNow } from "./jobs.js";
 import { liveList, ownFirst, pager, shorten } from "./listing.js";
 import { accountColumn, hrefIn, receiverFilter, receiverName } from "./names.js";
 import { href, listAPI, may, session } from "./session.js";
@@ -68,7 +68,7 @@ export async function failuresView({ query, signal }) {
   ]);
   return [
     pageHeader("Failures", {
-      description: "Dead letters wait for a replay. Retrying deliveries continue by themselves.",
+      description: "Dead letters wait for a replay. Retrying deliveries continue by themselves; once their receiver works, you can retry them now.",
       actions: groups.toggle,
     }),
     filterForm("/failures", query, ["destination", "app"], ["event_type", "label", "since"]),
@@ -120,6 +120,7 @@ function groupTable(pages, query, { startJob }) {
   const deliveries = (group) =>
     hrefIn(group, "/deliveries", { status: query.status, ...group.filter, ...receiverFilter(group) });
   const buttons = (group) => [
+    may("support") && group.retrying > 0 && button("Retry now", () => startJob(retryNow, group), { class: "small" }),
     may("support") && group.dead_letters > 0 &&
       button("Replay", () => startJob(replayDialog, group), { class: "small" }),
     may("full") && group.dead_letters > 0 && button("Purge", () => startJob(purgeDialog, group), { class: "small danger" }),

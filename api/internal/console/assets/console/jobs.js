@@ -1,4 +1,4 @@
-// Bulk jobs: starting a replay or a purge, and following and canceling any job.
+// Bulk jobs: starting a replay, a retry or a purge, and following and canceling any job.
 
 import { path } from "../shared/api.js";
 import { formDialog } from "../shared/dialog.js";
@@ -84,6 +84,13 @@ export function replayDialog(group) {
       type: "number", min: 1, max: 1_000_000, value: rate, required: true, oninput,
       hint: "Choose a rate that the receiver can handle. You can cancel the replay at any time.",
     }));
+}
+
+/** Makes the retrying deliveries of a group of failures due now. Resolves to true. */
+export async function retryNow(group) {
+  await apiOf(group).post("/deliveries/change", { filter: { ...group.filter, status: "retrying" }, change: { delay_ms: 0 } });
+  toast("The deliveries are being retried now.");
+  return true;
 }
 
 /** Returns the parts of a job's change, as pairs of a label and a value. */

@@ -27,8 +27,10 @@ export function pager(route, query, nextCursor, [first, next] = ["First page", "
     nextCursor && link(next, nextCursor));
 }
 
+const isOfCustomer = ({ customer }) => Boolean(customer) && !customer.inbox;
+
 /** Compares two rows, so that the company's own receivers come before its customers'. */
-export const ownFirst = (a, b) => Boolean(a.customer) - Boolean(b.customer);
+export const ownFirst = (a, b) => isOfCustomer(a) - isOfCustomer(b);
 
 /** Shortens a URL or message for a list. The delivery's own page shows all of it. */
 export function shorten(text) {

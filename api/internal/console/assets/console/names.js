@@ -10,6 +10,7 @@ import { href, session } from "./session.js";
  * @typedef {object} Customer
  * @property {{id: string, uid: string | null, name: string}} application
  * @property {{id: string, uid: string | null, url: string}} endpoint
+ * @property {boolean} [inbox] The endpoint is a handler of the company's own.
  *
  * @typedef {{account_id?: string, account_name?: string}} Owned Only the operator gets these.
  */
@@ -93,7 +94,11 @@ export function credentialLink(owner, name) {
 export function receiverName(item) {
   const { customer } = item;
   if (!customer) return destinationLink(item);
-  return [h("strong", { class: "owner" }, customerLink({ ...item, customer })), endpointLink({ ...item, customer })];
+  return [
+    h("strong", { class: "owner" }, customerLink({ ...item, customer })),
+    endpointLink({ ...item, customer }),
+    customer.inbox && h("small", {}, "Your inbox's handler"),
+  ];
 }
 
 /**

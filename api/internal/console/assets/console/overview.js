@@ -8,7 +8,6 @@ import { table } from "../shared/table.js";
 import { time } from "../shared/time.js";
 import { card, figures, pageHeader } from "../shared/widgets.js";
 import { overviewExtras } from "./conditions.js";
-import { groupByCause } from "./effects.js";
 import { liveList } from "./listing.js";
 import { nextStepCard } from "./next-step.js";
 import { OldLeaderError } from "./old-leader.js";
@@ -34,7 +33,7 @@ const charts = (unit) => ({
   [`Deliveries per ${unit}`]: [
     { field: "accepted", name: "Accepted", tone: "info", format: number },
     { field: "delivered", name: "Delivered", tone: "good", format: number },
-    { field: "failed", name: "Failed", tone: "bad", format: number },
+    { field: "failed_attempts", name: "Failed attempts", tone: "bad", format: number }, // in an outage, few deliveries end
   ],
   "Pending deliveries": [{ field: "pending", name: "Peak pending", tone: "warn", format: number }],
   "Approximate latency of attempts": [
@@ -58,7 +57,7 @@ export async function overviewView({ query, signal }) {
   ]);
   // The verdict is shown even if the figures fail, so that an old "Nothing is wrong" never stays.
   async function load() {
-    const [list, loaded] = await Promise.allSettled([loadConditions(api, { limit: 100 }).then(groupByCause), loadFigures()]);
+    const [list, loaded] = await Promise.allSettled([loadConditions(api, { limit: 100 }), loadFigures()]);
     if (list.status === "rejected") throw list.reason;
     showVerdict(list.value);
     if (loaded.status === "rejected") throw loaded.reason;
@@ -144,7 +143,8 @@ function totals({ totals: sums, pending }, since, failedHref) {
 }
 
 function chartTable(buckets, unit) {
-  const columns = Object.values(charts(unit)).flat().map(({ field, name, format }) =>
+  const series = Object.values(charts(unit)).flat().toSpliced(2, 0, { field: "failed", name: "Failed", format: number });
+  const columns = series.map(({ field, name, format }) =>
     ({ title: name, class: "number", cell: (bucket) => (format === duration ? estimate : format)(bucket[field]) }));
   return h("details", {},
     h("summary", {}, "Show the charts as a table"),

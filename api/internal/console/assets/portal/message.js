@@ -17,6 +17,7 @@ import { receiptLog } from "./polling/receipts.js";
 import { loadRequest, receivedBody, receivedHead } from "./received.js";
 import { enableButton, replayButton, sendToDialog } from "./resend.js";
 import { explainDelivery, failed, messageStatus } from "./status.js";
+import { refusedTestNotice } from "./test-event.js";
 
 const limit = 50;
 
@@ -113,6 +114,7 @@ function endpointSection(message, endpoint, attempts, openID, more, skipReason) 
       h("div", { class: "row" }, actions(message, endpoint))),
     h("p", {}, badge(tone, name), lines.map((line) => [" ", line, "."])),
     skipReason,
+    refusedTestNotice(message, endpoint, attempts[0]),
     endpoint.waitingFor === "order" && !endpoint.deleted && h("p", {}, advancedLink(endpoint, "Show what it waits for")),
     attempts.length > 0 && messageTimeline(message, attempts, openID),
     more && h("div", {}, button("Show more attempts", more, { class: "small" })));

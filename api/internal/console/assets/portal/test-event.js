@@ -5,7 +5,7 @@ import { formDialog } from "../shared/dialog.js";
 import { fill, h } from "../shared/dom.js";
 import { select } from "../shared/form.js";
 import { navigate } from "../shared/router.js";
-import { notice } from "../shared/widgets.js";
+import { button, notice } from "../shared/widgets.js";
 import { api, app, isInbox } from "./context.js";
 import { jsonBlock } from "./json.js";
 import { href } from "./links.js";
@@ -46,8 +46,26 @@ export async function testEventDialog({ id, eventTypes, polling }) {
     h("p", {}, "The event goes once to this endpoint only. ", polling
       ? ["Each consumer gets it like a real event, but with the field ", h("code", {}, '"test": true')]
       : ["It is signed like a real event, so the server may act on it, but it has the header ", h("code", {}, "X-Harepost-Test: true")],
-    ".", isInbox && " It lacks the provider's signature."),
+    ".", isInbox && " It lacks the provider's signature, so expect a handler that verifies it to refuse it."),
     select("Event type", { name: "eventType", options, onchange }),
     payload);
   if (message) await navigate(href(path`/messages/${message.id}`));
+}
+
+/** How many of an inbox's newest messages are searched for a real one. */
+const maxExamined = 50;
+
+/** Opens the last message that the inbox has received, whose page can replay it. */
+async function openRealMessage(endpoint) {
+  const { data } = await app.get("/msg", { limit: maxExamined, with_content: false });
+  const real = data.find(({ test }) => !test);
+  if (!real) throw new Error("The inbox has no recent message from its provider. Have the provider send a test event.");
+  await navigate(href(path`/messages/${real.id}`, { endpoint: endpoint.id }));
+}
+
+/** Explains why an inbox's handler has refused a test event, if it has. */
+export function refusedTestNotice(message, endpoint, attempt) {
+  return isInbox && message.test && attempt?.responseStatusCode >= 400 && notice("info",
+    h("span", {}, h("strong", {}, "A refusal is expected, "), "and raises no alert. Only a real message has the provider's signature."),
+    button("Replay a real message", () => openRealMessage(endpoint), { class: "small" }));
 }

@@ -28,6 +28,7 @@ import { badge, notice } from "./widgets.js";
  * @property {string} since
  * @property {string} cause
  * @property {{text: string, command?: string | null}} next_step
+ * @property {string} [cause_id] The condition that describes a shared cause best.
  * @property {Condition[]} [effects] Other conditions that follow from this one, and share its line.
  *
  * @typedef {object} List
@@ -132,6 +133,19 @@ export function without(list, isLeftOut) {
   return { ...list, data: list.data.filter((condition) => !isLeftOut(condition)), kinds: kinds.filter(({ total }) => total > 0) };
 }
 
+/**
+ * Moves each condition whose cause the list has into the effects of that cause.
+ * @param {List} list
+ * @returns {List}
+ */
+function groupByCause(list) {
+  /** @type {(effect: Condition, cause: Condition) => boolean} */
+  const follows = (effect, cause) => effect.cause_id === cause.id && effect !== cause;
+  const causes = list.data.filter(({ id, cause_id: causeID }) => id === causeID);
+  const rest = without(list, (condition) => causes.some((cause) => follows(condition, cause)));
+  return { ...rest, data: rest.data.map((cause) => ({ ...cause, effects: list.data.filter((effect) => follows(effect, cause)) })) };
+}
+
 /** @param {Condition} condition */
 const severityName = ({ severity }) => severities[severity]?.[1] ?? severity;
 
@@ -162,7 +176,7 @@ export function conditionBox(condition, { explanation, actions } = {}) {
 }
 
 /**
- * A line that opens to its content. Its text is cut off while it is closed.
+ * A line that opens to its content. On a wide screen, its text is cut off while it is closed.
  * @param {Record<string, unknown>} attributes
  * @param {{label?: Child, text: Child, end?: Child}} summary
  * @param {...Child} content
@@ -208,7 +222,8 @@ function listedLines(conditions, total, extrasOf) {
  * @param {List} list
  * @param {(condition: Condition) => Extras} extrasOf
  */
-function conditionLines({ data, kinds }, extrasOf) {
+function conditionLines(list, extrasOf) {
+  const { data, kinds } = groupByCause(list);
   const lines = kinds.flatMap(({ kind, severity, title, total }) => {
     const conditions = data.filter((condition) => condition.kind === kind);
     if (total <= maxLinesPerKind) return conditions.map((condition) => causeLine(condition, extrasOf));

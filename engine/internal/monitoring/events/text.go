@@ -1,0 +1,98 @@
+package events
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"strings"
+	"time"
+	"unicode"
+
+	"github.com/harepost/harepost/internal/condition"
+	"github.com/harepost/harepost/internal/phrase"
+	"github.com/harepost/harepost/internal/weburl"
+)
+
+// maxSentenceRunes bounds the first sentence of a text. Discord refuses a message above 2,000 characters.
+const maxSentenceRunes = 600
+
+// TestBody returns the event that the operator sends to test the way to a person.
+func (r *Reporter) TestBody() []byte {
+	ev := event{Type: eventTest, At: r.core.Timestamp()}
+	ev.Text = r.textOf(&ev)
+	return ev.encode()
+}
+
+// textOf returns an event's message for a chat channel: what has happened, and where to look.
+func (r *Reporter) textOf(ev *event) string {
+	text := plainText(ev.sentence())
+	switch {
+	case r.consoleURL == "":
+		return text + " See `harepost status`."
+	case ev.ConsoleURL != "" && ev.Condition != nil && ev.Condition.Owner == condition.CustomerOwner:
+		return text + " See " + ev.ConsoleURL
+	case ev.AccountID != "": // the overview has the company's conditions, with the buttons for their repair
+		return text + " See " + r.consoleURL + "/?account_id=" + ev.AccountID
+	}
+	return text + " See " + r.consoleURL + "/"
+}
+
+// sentence says what has happened. It may contain text that customers and receivers have written.
+func (ev *event) sentence() string {
+	receiver := ev.Destination
+	if c := ev.Customer; c != nil {
+		receiver = c.Endpoint.URL + " of " + c.App.Name
+	}
+	seconds := func(n int64) string { return phrase.Duration(time.Duration(n) * time.Second) }
+	switch ev.Type {
+	case eventTest:
+		return "This is a test of Harepost's operator events, and nothing is wrong."
+	case eventBreakerOpened:
+		return fmt.Sprintf("Warning: %s keeps failing, so its deliveries wait until it works again.", receiver)
+	case eventBreakerClosed, eventRecovered:
+		return fmt.Sprintf("Recovered: %s works again.", receiver)
+	case eventFailing:
+		return fmt.Sprintf("Failing for %s: %s", seconds(ev.FailingSeconds), ev.Condition.Cause)
+	case eventLag:
+		return fmt.Sprintf("Warning: a delivery to %s has been due for %s.", cmp.Or(receiver, "a receiver"), seconds(*ev.LagSeconds))
+	case eventLagCleared:
+		return "Ended: deliveries have caught up."
+	case eventDeadLetters:
+		return fmt.Sprintf("Warning: the last hour has had %s.", phrase.Plural(*ev.DeadLetters, "dead letter", "dead letters"))
+	case eventDeadLettersCleared:
+		return fmt.Sprintf("Ended: the last hour has had only %s.", phrase.Plural(*ev.DeadLetters, "dead letter", "dead letters"))
+	case eventDropped:
+		return fmt.Sprintf("Warning: there were too many operator events, so the server has dropped %d.", ev.Count)
+	}
+	switch {
+	case ev.State == "cleared":
+		return "Ended: " + ev.Condition.Cause
+	case ev.Condition.Severity == condition.Error:
+		return "Error: " + ev.Condition.Cause
+	}
+	return "Warning: " + ev.Condition.Cause
+}
+
+var (
+	// lookAlikes replaces the characters with which Slack and Discord mention, link and format. Their
+	// escapes differ, so only similar characters are safe in both.
+	lookAlikes = strings.NewReplacer("<", "‹", ">", "›", "&", "＆", "@", "＠", "[", "［", "]", "］", "*", "∗", "~", "∼", "|", "¦", "`", "'")
+
+	// schemes matches what makes a chat show a link. emphasis matches an underscore that begins italics.
+	schemes  = regexp.MustCompile(`(?i)[a-z][a-z0-9+.-]*://`)
+	emphasis = regexp.MustCompile(`\b_`)
+)
+
+// plainText returns a sentence as one line that a chat shows as it is. Of each URL it keeps only the host.
+func plainText(sentence string) string {
+	runes := []rune(schemes.ReplaceAllString(weburl.WithoutPaths(sentence), ""))
+	if half := maxSentenceRunes / 2; len(runes) > maxSentenceRunes { // a long name stands before what is wrong
+		runes = append(append(runes[:half], '…'), runes[len(runes)-half:]...)
+	}
+	for i, r := range runes {
+		if !unicode.IsPrint(r) {
+			runes[i] = ' '
+		}
+	}
+	return emphasis.ReplaceAllString(lookAlikes.Replace(string(runes)), "＿")
+}
