@@ -251,7 +251,7 @@ func TestPublishRefusalsSayWhatToDo(t *testing.T) {
 	s.addVerifiedDomain(key, "example.com")
 	s.setName("app.example.com", "A", "10.1.2.3")
 	s.do("POST", publish+"https://app.example.com/", key, "").refused(400, "--egress-allow")
-	s.do("POST", publish+"https://app.example.com/", s.trustedKey(), "").refused(400, "--egress-allow 10.0.0.0/8")
+	s.do("POST", publish+"https://app.example.com/", s.trustedKey(), "").refused(400, "--egress-allow 127.0.0.0/8,10.0.0.0/8")
 	s.do("POST", publish+"shop.example/hook", key, "").refused(400, "must begin with https://")
 	s.do("POST", publish+"orders", key, "").refused(404, "URL group", "orders")
 	for _, service := range []string{"api/llm", "api/email"} {

@@ -48,8 +48,8 @@ func TestTrustedAccountLearnsWhichAddressWasRefused(t *testing.T) {
 	s := startServer(t, Options{}, nil)
 	key := s.trustedKey()
 	s.setName("app.internal", "A", "10.1.2.3")
-	s.do("POST", "/v1/send", key, `{"target":"http://app.internal/"}`).refused(400, "app.internal", "10.1.2.3", "--egress-allow 10.0.0.0/8")
-	s.do("POST", "/v1/send", key, `{"target":"http://169.254.169.254/latest"}`).refused(400, "--egress-allow 169.254.169.254/32")
+	s.do("POST", "/v1/send", key, `{"target":"http://app.internal/"}`).refused(400, "app.internal", "10.1.2.3", "--egress-allow 127.0.0.0/8,10.0.0.0/8")
+	s.do("POST", "/v1/send", key, `{"target":"http://169.254.169.254/latest"}`).refused(400, "--egress-allow 127.0.0.0/8,169.254.169.254/32")
 	if log := s.log.String(); strings.Count(log, "SSRF protection refused") != 2 || !strings.Contains(log, "10.1.2.3") {
 		t.Errorf("logged: %s", log)
 	}

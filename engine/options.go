@@ -209,6 +209,10 @@ type FanOutOptions struct {
 	// EndpointsPerApp bounds the endpoints of one application. Default 1,000.
 	EndpointsPerApp int
 
+	// RestrictEndpoints lets an application's endpoint reach only the addresses of a restricted one,
+	// unless its URL was approved. It does not apply to inboxes and operational webhooks.
+	RestrictEndpoints bool
+
 	// BudgetBytes is how much data the customer of one application can cause immediately, and again
 	// every 30 days; see WithCustomer. Its tasks get one more attempt every five minutes. Default
 	// 256 MiB, or 1/32 of MaxDataBytes if that is less.

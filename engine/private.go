@@ -22,6 +22,7 @@ func (e *Engine) newPrivate() services.Private {
 			Lineage: e.lineages, Feed: e.feed, WhyBlocked: e.whyBlocked, AwaitViews: e.awaitViews,
 		},
 		Inboxes: e.inboxes, Polls: e.polls, Stats: e.stats, SendTestEvent: e.sendTestEvent,
+		NeedsApproval: e.catalog.NeedsApproval, UnrestrictedReporter: e.customers.UnrestrictedReporter,
 	}
 }
 

@@ -129,6 +129,12 @@ type requestChecker interface {
 	CheckRequest(context.Context, *transport.Request, time.Duration) *transport.BlockedError
 }
 
+// isBlocked implements customers.Options.IsBlocked.
+func (e *Engine) isBlocked(ctx context.Context, host string, port uint16, restricted bool) bool {
+	checker, ok := e.opts.Transport.(requestChecker)
+	return ok && checker.CheckRequest(ctx, &transport.Request{Host: host, Port: port, Restricted: restricted}, time.Minute) != nil
+}
+
 // whyBlocked implements private.Services.WhyBlocked.
 func (e *Engine) whyBlocked(ctx context.Context, u private.StoredURL) string {
 	checker, ok := e.opts.Transport.(requestChecker)

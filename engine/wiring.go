@@ -113,6 +113,7 @@ func (e *Engine) connectObjects(o *Options) {
 		EndpointsPerApp: o.FanOut.EndpointsPerApp,
 		Ed25519:         o.FanOut.Ed25519,
 		RetainDeleted:   o.FanOut.RetainMessages,
+		RestrictAll:     o.FanOut.RestrictEndpoints,
 		NewID:           func() fanout.ID { return fanout.IDOf(e.ids.next(o.Now())) },
 		Covers:          e.covers,
 		Budgets:         e.budgets,
@@ -137,7 +138,7 @@ func (e *Engine) connectViews(o *Options) {
 	e.stats = stats.New(e.core, o.FS, o.FS.PathJoin(e.dir, statsDir))
 	e.census = stats.NewCensus(e.core)
 	e.customers = customers.New(e.core, e.catalog, e.destinations, e.stats, customers.Options{
-		ConsoleURL: o.ConsoleURL, NamesInMetrics: o.NamesInMetrics, Readers: e.polls.Readers,
+		ConsoleURL: o.ConsoleURL, NamesInMetrics: o.NamesInMetrics, Readers: e.polls.Readers, IsBlocked: e.isBlocked,
 		Watched: func() []condition.Condition {
 			watched, _ := e.conditions.Watched()
 			return watched.Conditions

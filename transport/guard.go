@@ -1,87 +1,12 @@
 package transport
 
 import (
-	"errors"
 	"net"
 	"net/netip"
-	"strconv"
 	"strings"
 
 	"github.com/harepost/harepost/transport/internal/hostname"
 )
-
-// BlockedError reports that connections to a host are not allowed. Its text names neither the
-// resolved address nor the rule, so it can be shown to an account without revealing the server's
-// network.
-type BlockedError struct {
-	Host string
-
-	// Address is the refused address. It is invalid if the name itself was refused. See Reason.
-	Address netip.Addr
-
-	// Restricted is true if the request was; see Request.Restricted.
-	Restricted bool
-
-	badPort uint16 // the port, if that was refused instead of the host
-}
-
-// The server's flags for Options.EgressAllow and Options.PortalEgressAllow.
-const (
-	egressFlag       = "--egress-allow"
-	portalEgressFlag = "--portal-egress-allow"
-)
-
-// newBlockedError describes err, with which a dialer refused host.
-func newBlockedError(host string, err error, restricted bool) *BlockedError {
-	blocked := &BlockedError{Host: host, Restricted: restricted}
-	if r, ok := errors.AsType[*refusal](err); ok {
-		blocked.Address = r.address
-	}
-	return blocked
-}
-
-func (e *BlockedError) Error() string {
-	return "transport: host " + e.Host + ": " + faultBlocked.detail
-}
-
-// liftAdvice names the command that makes an endpoint's requests no longer Restricted.
-const liftAdvice = "lift the endpoint's restriction with `harepost endpoints update APP ENDPOINT --target URL --trust-target`"
-
-// Reason returns the refused address and the flag that would allow it. Show it only to the operator
-// and trusted accounts.
-func (e *BlockedError) Reason() string {
-	switch {
-	case e.badPort != 0:
-		return "port " + strconv.Itoa(int(e.badPort)) + " belongs to another protocol: if you chose it, " + liftAdvice
-	case e.Restricted:
-		return e.reasonWith(portalEgressFlag) + " to open it to all customers, or " + liftAdvice
-	}
-	return e.reasonWith(egressFlag)
-}
-
-func (e *BlockedError) reasonWith(flag string) string {
-	if !e.Address.IsValid() {
-		return strconv.Quote(e.Host) + " is a private name: start the server with " + flag + " and the range of its address, as in " + flag + " 10.0.0.0/8"
-	}
-	where := "address " + e.Address.String()
-	if _, literal := ParseLiteral(e.Host); !literal {
-		where = strconv.Quote(e.Host) + " has the " + where
-	}
-	return where + ", which is not public: start the server with " + flag + " " + allowanceFor(e.Address).String()
-}
-
-// allowanceFor returns the range that an operator most likely means to allow: the whole private
-// IPv4 range that a belongs to, else only a.
-func allowanceFor(a netip.Addr) netip.Prefix {
-	for _, p := range privateIPv4 {
-		if p.Contains(a) {
-			return p
-		}
-	}
-	return netip.PrefixFrom(a, a.BitLen())
-}
-
-var privateIPv4 = prefixes("10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16")
 
 // refusal is an error that wraps faultBlocked with the address that was refused.
 type refusal struct{ address netip.Addr }

@@ -32,14 +32,43 @@ func TestPrivateNamesWorkWithEgressAllow(t *testing.T) {
 
 func TestReasonNamesTheFlagThatAllowsTheAddress(t *testing.T) {
 	for want, blocked := range map[string]BlockedError{
-		`"a.example" has the address 10.1.2.3, which is not public: start the server with --egress-allow 10.0.0.0/8`:                     {Host: "a.example", Address: netip.MustParseAddr("10.1.2.3")},
-		`address 172.20.0.3, which is not public: start the server with --egress-allow 172.16.0.0/12`:                                    {Host: "172.20.0.3", Address: netip.MustParseAddr("172.20.0.3")},
-		`address 169.254.1.1, which is not public: start the server with --egress-allow 169.254.1.1/32`:                                  {Host: "169.254.1.1", Address: netip.MustParseAddr("169.254.1.1")},
-		`address fd00::5, which is not public: start the server with --egress-allow fd00::5/128`:                                         {Host: "fd00::5", Address: netip.MustParseAddr("fd00::5")},
-		`"orders" is a private name: start the server with --egress-allow and the range of its address, as in --egress-allow 10.0.0.0/8`: {Host: "orders"},
+		`"a.example" has the address 10.1.2.3, which is not public: start the server with --egress-allow 10.0.0.0/8`:                {Host: "a.example", Address: netip.MustParseAddr("10.1.2.3")},
+		`address 172.20.0.3, which is not public: start the server with --egress-allow 172.16.0.0/12`:                               {Host: "172.20.0.3", Address: netip.MustParseAddr("172.20.0.3")},
+		`address 169.254.1.1, which is not public: start the server with --egress-allow 169.254.1.1/32`:                             {Host: "169.254.1.1", Address: netip.MustParseAddr("169.254.1.1")},
+		`address fd00::5, which is not public: start the server with --egress-allow fd00::5/128`:                                    {Host: "fd00::5", Address: netip.MustParseAddr("fd00::5")},
+		`"orders" is a private name: start the server with --egress-allow 10.0.0.0/8 (or another range, if that lacks its address)`: {Host: "orders"},
 	} {
 		if got := blocked.Reason(); got != want {
 			t.Errorf("%s\nwant %s", got, want)
+		}
+	}
+}
+
+// The advised value replaces the present one, so it must keep the present ranges.
+func TestFollowingTheReasonAllowsTheAddress(t *testing.T) {
+	own := netip.MustParseAddrPort("127.0.0.1:8080")
+	check := func(ranges, host string, port uint16, restricted bool) *BlockedError {
+		tr, err := New(Options{EgressAllow: prefixes(strings.Split(ranges, ",")...), Forbidden: []netip.AddrPort{own}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer tr.Close()
+		return tr.CheckRequest(t.Context(), &Request{Host: host, Port: port, Restricted: restricted}, 0)
+	}
+	for _, host := range []string{"localhost", "LOCALHOST", "127.0.0.1", "::1", "192.168.1.1"} {
+		reason := check("10.0.0.0/8", host, 3000, false).Reason()
+		_, advised, _ := strings.Cut(reason, "--egress-allow ")
+		if check(advised, host, 3000, false) != nil || check(advised, "10.0.0.5", 3000, false) != nil {
+			t.Errorf("this does not help: %s", reason)
+		}
+	}
+	if reason := check("127.0.0.1/32", "localhost", own.Port(), false).Reason(); !strings.Contains(reason, "Harepost itself") || strings.Contains(reason, "--") {
+		t.Errorf("for the server's own address: %s", reason)
+	}
+	for host, needsRange := range map[string]bool{"10.0.0.5": false, "orders": false, "127.0.0.1": true} {
+		reason := check("10.0.0.0/8", host, 3000, true).Reason()
+		if !strings.Contains(reason, "--trust-target") || strings.Contains(reason, "--egress-allow") != needsRange {
+			t.Errorf("for a restricted request: %s", reason)
 		}
 	}
 }

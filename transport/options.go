@@ -22,6 +22,9 @@ type Options struct {
 	EgressAllow []netip.Prefix
 	// PortalEgressAllow replaces EgressAllow for requests that are Restricted.
 	PortalEgressAllow []netip.Prefix
+	// AdviseSetting words the step that gives "egress-allow" or "portal-egress-allow" a new value, for
+	// BlockedError.Reason. If it is nil, the step names a flag of the harepost program.
+	AdviseSetting func(name, value string) string
 	// Forbidden lists addresses that are refused regardless of these exceptions: the server's own
 	// listeners and cluster peers. An unspecified address (0.0.0.0, ::) forbids its port on every
 	// address of this machine.

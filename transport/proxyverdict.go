@@ -145,7 +145,7 @@ func (d *proxyDialer) advise(v *proxyVerdict, dest destination) (cause, advice s
 	case d.resolves, literal:
 		return "", ""
 	case dest.restricted:
-		advice = "if the proxy filters by name, " + bypass + ", or use --egress-proxy-dns and " + liftAdvice
+		advice = "if the proxy filters by name, " + bypass + ", or use --egress-proxy-dns and " + approveAdvice
 	default:
 		advice = "if the proxy filters by name, start the server with --egress-proxy-dns, or " + bypass
 	}

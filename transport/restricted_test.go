@@ -81,7 +81,10 @@ func TestRestrictedRequestIsCheckedBeforeProxy(t *testing.T) {
 func TestRestrictedRequestCannotReachOwnListener(t *testing.T) {
 	addr := receiver(t, responding(always(reply(200, ""))))
 	tr := open(t, func(o *Options) { o.PortalEgressAllow, o.Forbidden = loopback, append(o.Forbidden, addr) })
-	checkRestricted(t, do(tr, asCustomer(*to(addr, "POST", "/", "{}"))))
+	res := do(tr, asCustomer(*to(addr, "POST", "/", "{}")))
+	if res.Code != CodeAddressBlocked || res.Blocked == nil || !strings.Contains(res.Blocked.Reason(), "Harepost itself") {
+		t.Errorf("%+v", res)
+	}
 }
 
 // serveAtBadPort starts a receiver on the first free one of some bad ports that need no privilege.

@@ -141,7 +141,7 @@ func (t *Transport) noteBlocked(req *Request, res *Result) {
 	} else if req.Restricted {
 		res.Detail = faultRestricted.detail
 		err := t.restricted.checkKnown(hostname.Normalize(req.Host), req.Port)
-		res.Blocked = newBlockedError(req.Host, err, true)
+		res.Blocked = t.newBlockedError(req.Host, req.Port, err, true)
 	}
 }
 
@@ -375,7 +375,7 @@ func (t *Transport) CheckHost(ctx context.Context, host string, port uint16) err
 		defer cancel()
 	}
 	_, _, err := t.dialer.addrs(ctx, hostname.Normalize(host), port)
-	return t.checked(host, err)
+	return t.checked(host, port, err)
 }
 
 // CheckKnown is like CheckHost, but never starts a lookup. known is false if one is needed.
@@ -384,7 +384,7 @@ func (t *Transport) CheckKnown(host string, port uint16) (known bool, err error)
 	if err == errNotKnown {
 		return false, nil
 	}
-	return true, t.checked(host, err)
+	return true, t.checked(host, port, err)
 }
 
 // CheckRequest returns why the address guard would refuse req, or nil. It reads only the host, the port,
@@ -403,13 +403,13 @@ func (t *Transport) CheckRequest(ctx context.Context, req *Request, wait time.Du
 	if !errors.Is(err, faultBlocked) {
 		return nil
 	}
-	return newBlockedError(req.Host, err, req.Restricted)
+	return t.newBlockedError(req.Host, req.Port, err, req.Restricted)
 }
 
-func (t *Transport) checked(host string, err error) error {
+func (t *Transport) checked(host string, port uint16, err error) error {
 	if errors.Is(err, faultBlocked) {
 		t.blocked.Add(1)
-		return newBlockedError(host, err, false)
+		return t.newBlockedError(host, port, err, false)
 	}
 	return err
 }

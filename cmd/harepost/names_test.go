@@ -336,3 +336,12 @@ func TestMistakesGetAdvice(t *testing.T) {
 		t.Errorf("health behind a proxy: status %d, %s", status, stderr)
 	}
 }
+
+func TestSecondAccountWithANameWarns(t *testing.T) {
+	s := openShop(t)
+	if out := s.run("accounts create other", exit.OK); strings.Contains(out, "warning") {
+		t.Errorf("a new name: %s", out)
+	}
+	s.run("accounts create live", exit.OK, "warning: the account "+s.account+` has the name "live" too`)
+	s.run("accounts set other --name live", exit.OK, `has the name "live" too`)
+}

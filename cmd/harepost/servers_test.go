@@ -307,3 +307,15 @@ func TestFindOnSeveralServersTellsAMissFromAFailure(t *testing.T) {
 	w.run("find ord_1 --cursor c", exit.Usage, "one server")
 	w.run("find ord_1 --app acme", exit.Usage, "--app needs one account")
 }
+
+func TestMoveApprovesOnlyWhatWasApproved(t *testing.T) {
+	w := openTwin(t)
+	const account = " --account-id live"
+	w.run("endpoints create acme http://127.0.0.1:9999/a --uid crm"+account, exit.OK)
+	w.run("endpoints update acme crm --target http://127.0.0.1:9999/a --trust-target"+account, exit.OK)
+	w.run("servers move acme --to-url "+w.url+account, exit.OK)
+	w.run("endpoints get acme crm --json"+account+w.there, exit.OK, `"approved": true`)
+	if out := w.run("endpoints get acme "+w.endpoint+" --json"+account+w.there, exit.OK, `"restricted": false`); strings.Contains(out, "approved") {
+		t.Errorf("the move has approved %s", out)
+	}
+}

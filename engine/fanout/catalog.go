@@ -68,6 +68,10 @@ type Endpoint struct {
 	// Approved means that ByCustomer was cleared for this Target only.
 	Approved bool
 
+	// Trusted means that this Target was approved while the endpoint was not restricted. Unlike
+	// Approved, it matters only to a server that restricts all endpoints.
+	Trusted bool
+
 	// FailingSince is the first failure after the last success. It is zero until the failures have
 	// lasted for some minutes.
 	FailingSince time.Time

@@ -200,7 +200,7 @@ func (b *Board) list(scope Scope, term uint64, seen map[string]time.Time) List {
 // survey calls a reporter, unless its last result was costly. The caller must not change the result.
 func (b *Board) survey(r registered, scope *Scope, term uint64) *Survey {
 	key, began := costlyKey{r.name, scope.Account}, time.Now()
-	mayReuse := len(scope.Apps) == 0
+	mayReuse := len(scope.Apps) == 0 && scope.Wanted == nil
 	b.mu.Lock()
 	if last := b.costly[key]; mayReuse && last != nil && last.term == term {
 		if began.Before(last.until) {
@@ -211,7 +211,7 @@ func (b *Board) survey(r registered, scope *Scope, term uint64) *Survey {
 	}
 	b.mu.Unlock()
 
-	s := &Survey{Account: scope.Account, Apps: scope.Apps, Now: b.opts.Now()}
+	s := &Survey{Account: scope.Account, Apps: scope.Apps, Wanted: scope.Wanted, Now: b.opts.Now()}
 	err := r.report(s)
 	if err != nil { // its text may name another account
 		s.Add(Condition{Kind: CheckFailed, Subject: Subject{Type: OfServer, ID: r.name}, Cause: "The server could not check its " + r.name + "."})

@@ -15,6 +15,7 @@ type Scope struct {
 	Portal   bool       // the caller has an application's token
 	Account  uint64     // 0: all accounts, which needs Operator
 	Apps     [][20]byte // if set, only these applications of Account
+	Wanted   *Kind      // the kind that the caller has asked for, or nil
 }
 
 // shows reports whether a scope without applications includes c.
@@ -44,6 +45,7 @@ type Reporter func(*Survey) error
 type Survey struct {
 	Account uint64     // the only account to examine, or 0 for all
 	Apps    [][20]byte // if set, the only applications of Account to examine
+	Wanted  *Kind      // see Scope; a reporter may then do work that is too costly for every list
 	Now     time.Time
 
 	groups   map[group][]Condition

@@ -103,7 +103,7 @@ func (c *Condition) adviceFor(scope *Scope) string {
 	case scope.Portal:
 		return c.Kind.Advice
 	case c.Advice == "" && c.Code == CodeBlocked:
-		return "The server may not call this address. Correct the URL, or start the server with the address in --egress-allow; its log names the address. Then replay the failed deliveries."
+		return "The server may not call this address. Correct the URL, or add the address to the server's --egress-allow; its log has the whole new value. Then replay the failed deliveries."
 	}
 	return cmp.Or(c.Advice, c.Kind.Advice)
 }

@@ -82,6 +82,10 @@ func (p *Provider) RetriesAfter(status int) bool {
 // IsSignedAgain reports whether a handler gets requests that are signed with the inbox's secret.
 func (p *Provider) IsSignedAgain() bool { return p.Check != checkNone && !p.hasPrivateKey() }
 
+// AcceptsOldSecret reports whether a handler with the previous secret still accepts the requests that are signed
+// during a grace period. It does if the header lists a signature for each secret, and its library reads them all.
+func (p *Provider) AcceptsOldSecret() bool { return p.Separator != "" && !p.newestLast }
+
 func (p *Provider) hasPrivateKey() bool { return p.Check == checkECDSA || p.Check == checkEd25519 }
 
 // A Header is a header of a request.

@@ -79,6 +79,9 @@ type kindJSON struct {
 // Respond writes the conditions that the caller may see. warnings is nil, or follows the list.
 func (q *Query) Respond(c *web.Call, warnings any) error {
 	scope := condition.Scope{Operator: c.Caller.IsOperator(), Portal: c.Caller.Kind == web.PortalToken, Account: uint64(c.Account), Apps: q.Apps}
+	if q.kind == condition.EndpointsUnrestricted { // only its reporter has more to tell
+		scope.Wanted = q.kind
+	}
 	all := private.Of(c.Engine).Conditions.List(scope)
 	type group struct {
 		kind  string

@@ -2,6 +2,9 @@ package native
 
 import (
 	"cmp"
+	"fmt"
+	"math"
+	"slices"
 	"strconv"
 	"time"
 
@@ -64,7 +67,19 @@ func (h *Handlers) CreateAccount(c *web.Call) error {
 		return err
 	}
 	a := &created.Account
+	h.warnOfSharedName(c, a, w)
 	return writeSecret(c, fasthttp.StatusCreated, newAccountJSON{a.ID.String(), a.Name, created.APIKey, created.SigningSecret, a.Trusted, a.CreatedAt}, w)
+}
+
+// warnOfSharedName warns if another account has a's name. Only the operator may learn that.
+func (h *Handlers) warnOfSharedName(c *web.Call, a *engine.Account, w *jsondec.Warnings) {
+	if c.Caller.Kind != web.AdminToken {
+		return
+	}
+	all, _, _ := h.Engine.ListAccounts(h.Context, 0, math.MaxInt) // the change is stored either way
+	if i := slices.IndexFunc(all, func(other engine.Account) bool { return other.Name == a.Name && other.ID != a.ID }); i >= 0 {
+		w.Warn(fmt.Sprintf("the account %s has the name %q too, so commands need an id for either: rename one, or delete the one that you do not need", all[i].ID, a.Name))
+	}
 }
 
 // readName reads the name of an account or a key, or returns nil.
@@ -135,6 +150,9 @@ func (h *Handlers) ChangeAccount(c *web.Call) error {
 	a, err := h.Engine.ChangeAccount(c.Context, id, change)
 	if err != nil {
 		return err
+	}
+	if change.Name != nil {
+		h.warnOfSharedName(c, &a, w)
 	}
 	return jsonenc.RespondLine(c.HTTP, fasthttp.StatusOK, showAccount(&a), w)
 }

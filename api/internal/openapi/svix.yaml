@@ -533,8 +533,10 @@ components:
       type: object
       allOf: [{$ref: EndpointIn}]
       description: An endpoint from another server. Without trustUrl it is restricted.
-      properties: {createdAt: {$ref: GivenTime, description: Its original time of creation; now by default}}
-      examples: [{uid: erp, url: https://your-app.com/hooks, createdAt: '2026-01-31T12:00:00Z', trustUrl: true}]
+      properties:
+        createdAt: {$ref: GivenTime, description: Its original time of creation; now by default}
+        approved: {type: [boolean, 'null'], description: 'With false, trustUrl only keeps it from being restricted, and --restrict-endpoints still applies to it.'}
+      examples: [{uid: erp, url: https://your-app.com/hooks, createdAt: '2026-01-31T12:00:00Z', trustUrl: true, approved: true}]
     StoredEndpoint:
       x-go: endpoints.JSON
       allOf: [{$ref: EndpointState}]

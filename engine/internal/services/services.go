@@ -6,10 +6,13 @@ package services
 import (
 	"context"
 
+	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/delivery/polls"
 	"github.com/harepost/harepost/engine/internal/intake/inboxes"
 	"github.com/harepost/harepost/engine/internal/views/stats"
+	"github.com/harepost/harepost/internal/condition"
 	"github.com/harepost/harepost/internal/private"
 )
 
@@ -21,6 +24,11 @@ type Private struct {
 	Inboxes *inboxes.Service
 	Polls   *polls.Service
 	Stats   *stats.Collector
+
+	// NeedsApproval reports whether an endpoint is restricted only because all endpoints are.
+	NeedsApproval func(account.ID, *fanout.Endpoint) bool
+	// UnrestrictedReporter returns the reporter for a server that lets endpoints reach these private ranges.
+	UnrestrictedReporter func(ranges string) condition.Reporter
 
 	// SendTestEvent accepts an operator event with a single attempt. The id is zero if events have no target.
 	SendTestEvent func(context.Context) (delivery.ID, error)

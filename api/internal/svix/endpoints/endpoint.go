@@ -73,6 +73,7 @@ func create(c *rest.Call) error {
 
 // Import creates or replaces an endpoint that keeps its id from another server. A
 // customer may have entered its URL there, so it is restricted unless the request has "trustUrl".
+// With "approved":false beside that, it is neither restricted nor approved, as it was before a move.
 func Import(c *rest.Call) error {
 	id, ok := fanout.EndpointPrefix.Parse(c.PathValue("endpoint"))
 	if !ok || id.IsZero() {
@@ -80,11 +81,13 @@ func Import(c *rest.Call) error {
 	}
 	in := c.Body()
 	createdAt, trusted := rest.ReadTime(in.Field("createdAt")), in.Field("trustUrl").Bool()
+	approved := in.Field("approved")
+	isApproved := (approved.Bool() || !approved.Given()) && trusted
 	e, err := readNew(c, in)
 	if err != nil {
 		return err
 	}
-	e.ID, e.CreatedAt, e.ByCustomer = id, createdAt, !trusted
+	e.ID, e.CreatedAt, e.ByCustomer, e.Trusted = id, createdAt, !trusted, isApproved
 	e, created, err := c.Engine.Catalog().ImportEndpoint(c.Context, c.Account, c.App.ID, e)
 	if err != nil {
 		return err

@@ -26,6 +26,11 @@ type JSON struct {
 	// Present and true if it is read instead of called. Its url is then https://polling.invalid/.
 	Polling    bool `json:"polling,omitzero"`
 	Restricted bool `json:"restricted" schema:"optional: true"`
+	// Present and true if its url was approved with trustUrl
+	Approved bool `json:"approved,omitzero" schema:"examples: [true]"`
+	// Present and true if it reaches only the addresses of a restricted endpoint, because the server has
+	// --restrict-endpoints and its url was not approved
+	NeedsApproval bool `json:"needsApproval,omitzero" schema:"examples: [true]"`
 	// The settings that are in effect, by the names of their routes; absent if there are none
 	Features []string `json:"features,omitempty" schema:"items: {enum: [filter, transformation, oauth, mtls, signature-secret, order]}, maxItems: 6, examples: [[filter, mtls]]"`
 	// When it was created
@@ -41,6 +46,7 @@ func Show(c *rest.Call, e *fanout.Endpoint) JSON {
 		ID: fanout.EndpointPrefix.Format(e.ID), UID: jsonenc.OrNull(e.UID), URL: shownURL(c, e), Description: e.Description,
 		EventTypes: types, FilterTypes: types, Channels: jsonenc.ListOrNull(e.Channels), ThrottleRate: rate, RateLimit: rate,
 		Version: e.Version, Disabled: e.Disabled, DisabledReason: e.DisabledReason, Polling: e.Polling, Restricted: e.ByCustomer, Features: featuresOf(&e.Handling),
+		Approved: !e.ByCustomer && (e.Approved || e.Trusted), NeedsApproval: needsApproval(c, e),
 		CreatedAt: rest.Time(e.CreatedAt), UpdatedAt: rest.Time(e.UpdatedAt),
 	}
 }

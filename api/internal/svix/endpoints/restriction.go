@@ -8,6 +8,7 @@ import (
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/internal/pasted"
+	"github.com/harepost/harepost/internal/private"
 )
 
 // restrictIfSteered restricts an endpoint after a change that the company has not approved.
@@ -22,6 +23,13 @@ func restrictIfSteered(c *rest.Call, old, e *fanout.Endpoint) {
 	if c.ByCustomer() && steered || old.Approved && moved {
 		e.ByCustomer, e.Approved = true, false
 	}
+	e.Trusted = e.Trusted && !moved && !e.ByCustomer
+}
+
+// needsApproval reports whether e reaches only the addresses of a restricted endpoint, because the server
+// has --restrict-endpoints.
+func needsApproval(c *rest.Call, e *fanout.Endpoint) bool {
+	return private.Of(c.Engine).NeedsApproval(c.Account, e)
 }
 
 func isNew[T any](old, current *T) bool { return current != nil && current != old }
@@ -63,7 +71,8 @@ func (r restriction) apply(e *fanout.Endpoint) {
 	switch {
 	case r.lift:
 		e.ByCustomer, e.Approved = false, e.ByCustomer || e.Approved
+		e.Trusted = !e.Approved
 	case r.impose:
-		e.ByCustomer, e.Approved = true, false
+		e.ByCustomer, e.Approved, e.Trusted = true, false, false
 	}
 }

@@ -29,16 +29,17 @@ func BlockedWarning(c *rest.Call, e *fanout.Endpoint, looksUp bool) string {
 	if e.Polling {
 		return ""
 	}
-	warning := warn("the endpoint's URL", e.Target.Host, e.Target.Port, e.ByCustomer)
+	restricted := e.ByCustomer || needsApproval(c, e)
+	warning := warn("the endpoint's URL", e.Target.Host, e.Target.Port, restricted)
 	if o := e.Credential.OAuth; o != nil && warning == "" {
-		warning = warn("the endpoint's token URL", o.TokenURL.Host, o.TokenURL.Port, e.ByCustomer || o.ByCustomer)
+		warning = warn("the endpoint's token URL", o.TokenURL.Host, o.TokenURL.Port, restricted || o.ByCustomer)
 	}
 	return warning
 }
 
 // isReachedAlike reports whether the address guard treats two versions of an endpoint in the same way.
 func isReachedAlike(old, e *fanout.Endpoint) bool {
-	return old.Target == e.Target && old.ByCustomer == e.ByCustomer && old.Credential.OAuth == e.Credential.OAuth
+	return old.Target == e.Target && old.ByCustomer == e.ByCustomer && old.Trusted == e.Trusted && old.Credential.OAuth == e.Credential.OAuth
 }
 
 // missedWarning says how many messages an endpoint has missed until it was just enabled, or returns "".

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"slices"
 	"time"
 
 	"github.com/valyala/fasthttp"
@@ -204,12 +205,15 @@ func (h Handlers) patch(c *rest.Call) error {
 	return h.respond(c, fasthttp.StatusOK, &app)
 }
 
-// warnOfNewSecret warns if a change has replaced the secret of the call's inbox. Its grace period is
-// only for the provider.
+// warnOfNewSecret warns if a change has replaced the secret of the call's inbox.
 func warnOfNewSecret(c *rest.Call, changed *fanout.App) {
 	old, in := c.App.Inbox(private.Key{}).Secrets, changed.Inbox(private.Key{})
-	if len(old) > 0 && len(in.Secrets) > 0 && old[0].Text != in.Secrets[0].Text && in.Row().IsSignedAgain() {
-		c.Warn("give your handler the new secret now: every request to it is signed with the new one, also during the grace period")
+	switch {
+	case len(old) == 0 || len(in.Secrets) == 0 || old[0].Text == in.Secrets[0].Text || !in.Row().IsSignedAgain():
+	case in.Row().AcceptsOldSecret() && slices.Contains(in.Secrets.Live(c.Now), old[0].Text):
+		c.Warn("give your handler the new secret before the grace period ends: until then, requests to it are signed with both")
+	default:
+		c.Warn("give your handler the new secret now: it cannot verify further requests with the old one")
 	}
 }
 

@@ -41,7 +41,7 @@ func (h Handlers) Routes() []rest.Route {
 		}},
 		{Method: "PATCH", Path: one, Access: org, Scope: web.Full, Handler: only(h.patch), Doc: web.Doc{
 			ID: "patchInbox", Tag: "Inboxes", Summary: "Change an inbox",
-			Description: "Changes only the given fields. After a new secret, the old one stays valid for its grace period, but the handler needs the new one at once. Another provider drops the old secrets.",
+			Description: "Changes only the given fields. After a new secret, the old one stays valid for its grace period, and a warning says when the handler needs the new one. Another provider drops the old secrets.",
 			In:          "InboxPatch", Out: web.Out(200, "Inbox", "The inbox"), Responses: []string{"Conflict", "StorageFull"},
 		}},
 		{Method: "DELETE", Path: one, Access: org, Scope: web.Full, Handler: only(h.remove), Doc: web.Doc{

@@ -1,6 +1,7 @@
 package commands
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -58,6 +59,7 @@ func (c *accountsCreateCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	if err := api.Call(sh.Ctx, http.MethodPost, accountsRoute, in, &a); err != nil {
 		return err
 	}
+	view.Warn(sh, warningsOf(api)...)
 	p := terminal.PainterFor(sh.Out)
 	err := view.Printf(sh, api, "%s  %s\n%s  %s\n%s  %s\n", p.Dim("account       "), a.AccountID,
 		p.Dim("API key       "), a.APIKey, p.Dim("signing secret"), a.SigningSecret)
@@ -159,7 +161,18 @@ func (c *accountsSetCmd) change() client.AccountChange {
 
 // Run changes the account.
 func (c *accountsSetCmd) Run(sh *terminal.Shell, api *remote.Session) error {
-	return accountView.Show(sh, api, http.MethodPatch, accountsRoute.Object("account", c.ID), c.change())
+	if err := accountView.Show(sh, api, http.MethodPatch, accountsRoute.Object("account", c.ID), c.change()); err != nil {
+		return err
+	}
+	view.Warn(sh, warningsOf(api)...)
+	return nil
+}
+
+// warningsOf returns the warnings in the body of the last response.
+func warningsOf(api *remote.Session) []string {
+	var body struct{ Warnings []string }
+	_ = json.Unmarshal(api.Raw(), &body) // the command has decoded it before
+	return body.Warnings
 }
 
 type accountsDeleteCmd struct {

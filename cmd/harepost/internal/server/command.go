@@ -63,8 +63,8 @@ type Cmd struct {
 	consoleFlags `embed:"" group:"Console and portal"`
 	clusterFlags `embed:"" group:"Cluster"`
 
-	setFlags     []string // see isSet
-	fileMistakes []error  // in the config file; without --check, parsing ends with the first
+	setIn        map[string]settingSource // by the flag's name
+	fileMistakes []error                  // in the config file; without --check, parsing ends with the first
 }
 
 type limitFlags struct {

@@ -2,6 +2,9 @@ package server
 
 import (
 	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/harepost/harepost/internal/condition"
@@ -24,6 +27,21 @@ func (srv *Server) registerReporters() {
 	} else {
 		board.Register("backups", condition.Server, srv.reportNoBackups)
 	}
+	if ranges := srv.cfg.exposedRanges(); len(ranges) > 0 {
+		board.Register("endpoints' addresses", condition.Server, private.Of(srv.engine).UnrestrictedReporter(strings.Join(ranges, ", ")))
+	}
+}
+
+// exposedRanges returns the ranges that are closed to customers, but that a customer's URL reaches if
+// the company's backend passes it on.
+func (c *Config) exposedRanges() (ranges []string) {
+	for _, p := range c.egressAllow {
+		isOpen := slices.ContainsFunc(c.portalAllow, func(open netip.Prefix) bool { return open.Bits() <= p.Bits() && open.Contains(p.Addr()) })
+		if !isOpen && !c.RestrictEndpoints {
+			ranges = append(ranges, p.String())
+		}
+	}
+	return ranges
 }
 
 func (srv *Server) reportProcess(s *condition.Survey) error {

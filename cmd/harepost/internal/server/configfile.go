@@ -52,23 +52,48 @@ func canCheckOn(ctx *kong.Context, node *kong.Node, settings map[string]setting)
 	return check != nil && ctx.FlagValue(check) == true && (hasDataDir || ctx.FlagValue(findFlag(node, "data-dir")) != "")
 }
 
-// AfterApply is called by kong when all flags have their values. It notes which ones the operator has set.
+// AfterApply is called by kong when all flags have their values. It notes which ones the operator has set, and where.
 func (c *Cmd) AfterApply(ctx *kong.Context) error {
-	for _, p := range ctx.Path { // the command line and the file
-		if p.Flag != nil {
-			c.setFlags = append(c.setFlags, p.Flag.Name)
-		}
-	}
+	c.setIn = make(map[string]settingSource)
 	for _, f := range ctx.Selected().Flags {
 		if slices.ContainsFunc(f.Envs, func(name string) bool { return os.Getenv(name) != "" }) {
-			c.setFlags = append(c.setFlags, f.Name)
+			c.setIn[f.Name] = inEnvironment
+		}
+	}
+	for _, p := range ctx.Path {
+		if p.Flag != nil && p.Resolved {
+			c.setIn[p.Flag.Name] = inFile
+		} else if p.Flag != nil {
+			c.setIn[p.Flag.Name] = inCommandLine
 		}
 	}
 	return nil
 }
 
+// A settingSource is where the value of a flag comes from.
+type settingSource int
+
+const (
+	notSet settingSource = iota
+	inFile
+	inEnvironment
+	inCommandLine
+)
+
 // isSet reports whether the operator has set a flag, even if to its default.
-func (c *Cmd) isSet(flag string) bool { return slices.Contains(c.setFlags, flag) }
+func (c *Cmd) isSet(flag string) bool { return c.setIn[flag] != notSet }
+
+// adviseSetting words the step that gives a flag a new value in the place that has its present one. In
+// another place the new value could be overridden, or be forgotten at the next start.
+func (c *Cmd) adviseSetting(flag, value string) string {
+	switch source := c.setIn[flag]; {
+	case source == inEnvironment:
+		return "restart the server with HAREPOST_" + strings.ToUpper(strings.ReplaceAll(flag, "-", "_")) + "=" + value + " in its environment"
+	case source != inCommandLine && c.Config != "":
+		return "write `" + flag + " = " + value + "` in " + c.Config + " and restart the server"
+	}
+	return "start the server with --" + flag + " " + value
+}
 
 func findFlag(node *kong.Node, name string) *kong.Flag {
 	for _, f := range node.Flags {

@@ -132,3 +132,18 @@ func TestConfigFileMistakesAreNamedByLine(t *testing.T) {
 		t.Errorf("status %d, stderr %q", status, stderr)
 	}
 }
+
+func TestAdviceNamesWhereASettingIsSet(t *testing.T) {
+	with, without := cmdtest.TempFile(t, "data-dir = d\negress-allow = 10.0.0.0/8\n"), cmdtest.TempFile(t, "data-dir = d\n")
+	want := func(advice string, args ...string) {
+		t.Helper()
+		c, err := ParseFlags(args...)
+		if got := c.adviseSetting("egress-allow", "A,B"); err != nil || !strings.Contains(got, advice) {
+			t.Errorf("%q: %q, %v; want %q", args, got, err, advice)
+		}
+	}
+	want("--egress-allow A,B", "--data-dir", "d")
+	want("`egress-allow = A,B` in "+with, "--config", with)
+	want("`egress-allow = A,B` in "+without, "--config", without)
+	want("--egress-allow A,B", "--config", with, "--egress-allow", "10.0.0.0/8")
+}

@@ -151,6 +151,7 @@ func (srv *Server) transportOptions() transport.Options {
 		Resolver:    srv.cfg.DNSResolver,
 
 		PortalEgressAllow: srv.cfg.portalAllow,
+		AdviseSetting:     srv.cfg.adviseSetting,
 
 		Proxy:         srv.cfg.egressProxy,
 		ProxyResolves: srv.cfg.EgressProxyDNS,

@@ -32,6 +32,7 @@ type Endpoint struct {
 	RateLimit   int      `json:"rateLimit,omitempty"`   // older name of ThrottleRate
 	Version     int      `json:"version,omitempty"`
 
+	Approved *bool                  `json:"approved,omitempty"` // only in Harepost: the URL was approved
 	Features []string               `json:"features,omitempty"` // only in Harepost: the settings in effect
 	Health   *client.EndpointHealth `json:"health,omitempty"`   // only in Harepost, with with_health
 }

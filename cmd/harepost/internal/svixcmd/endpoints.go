@@ -93,7 +93,11 @@ type endpoint struct {
 	client.Endpoint
 	Features []string               `json:"features"` // the settings in effect
 	Health   *client.EndpointHealth `json:"health"`   // only with with_health
+
+	NeedsApproval bool `json:"needsApproval"` // the server restricts all endpoints
 }
+
+func (e endpoint) isRestricted() bool { return e.Restricted && !e.Polling || e.NeedsApproval }
 
 var endpointView = view.View[endpoint]{
 	Text:     printEndpoint,
@@ -101,7 +105,7 @@ var endpointView = view.View[endpoint]{
 	Optional: []string{"EVENT TYPES", "UID", "REACH"},
 	Row: func(p terminal.Painter, e endpoint) []terminal.Cell {
 		status, reach := terminal.Painted(endpointStatus(e), p.Status), ""
-		if e.Restricted && !e.Polling {
+		if e.isRestricted() {
 			reach = "restricted"
 		}
 		return []terminal.Cell{cell(e.ID), cell(e.UID), status, healthCell(p, e.Health), cell(reach), cell(filterText(e.EventTypes)), cell(targetText(e.URL))}
@@ -129,7 +133,7 @@ func printEndpoint(sh *terminal.Shell, e endpoint) {
 	terminal.PrintField(sh, "target", targetText(e.URL))
 	terminal.PrintField(sh, "disabled", disabledReasons[e.DisabledReason])
 	printHealth(sh, e.Health)
-	if e.Restricted && !e.Polling {
+	if e.isRestricted() {
 		terminal.PrintField(sh, "restricted", "to public addresses; lift it with `endpoints update --target URL --trust-target`")
 	}
 	terminal.PrintField(sh, "uid", e.UID)

@@ -24,7 +24,7 @@ func TestBlockedURLIsAcceptedWithItsRemedy(t *testing.T) {
 	s, _ := serve(t)
 	org, local := s.newAccount(), svixuser.NewReceiver(t, 200).URL
 	app := org.NewApp()
-	const remedy = "--egress-allow 10.0.0.0/8"
+	const remedy = "--egress-allow 127.0.0.0/8,10.0.0.0/8"
 	wantHeaderWarning(app.Post("/endpoint", `{"url":%q}`, privateURL).Is(201), remedy)
 	wantHeaderWarning(org.Post("/operational-webhook/endpoint", `{"url":%q,"disabled":true}`, privateURL).Is(201), remedy)
 	org.NewInbox("none", svixuser.Member("forwardTo", privateURL)).Settings.Read("").Mentions(remedy)

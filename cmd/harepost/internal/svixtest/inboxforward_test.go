@@ -61,8 +61,11 @@ func TestNewSecretOfAnInboxIsCheckedAndAnnounced(t *testing.T) {
 	for _, wrong := range []string{"whsec_********", "${STRIPE_SECRET}", "undefined"} {
 		in.Settings.Patch("", `{"secret":%q}`, wrong).Invalid("body", "secret")
 	}
-	wantHeaderWarning(in.Settings.Patch("", `{"secret":"whsec_new"}`).Is(200), "give your handler the new secret now")
+	wantHeaderWarning(in.Settings.Patch("", `{"secret":"whsec_new"}`).Is(200), "before the grace period ends")
 	must.Equal(t, "the warning for the same secret", warningOf(in.Settings.Patch("", `{"secret":"whsec_new"}`).Is(200)), "")
+	wantHeaderWarning(in.Settings.Patch("", `{"secret":"whsec_newer","gracePeriodSeconds":0}`).Is(200), "the new secret now")
+	github := in.NewInbox("github", svixuser.Member("secret", providerSecret))
+	wantHeaderWarning(github.Settings.Patch("", `{"secret":"another"}`).Is(200), "the new secret now")
 }
 
 func TestRequestThatNeedsTheHandlersResponseIsANotice(t *testing.T) {

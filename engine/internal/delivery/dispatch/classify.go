@@ -21,7 +21,7 @@ func (w *attempter) classify(made *delivery.Attempt) {
 	made.ResponseBody, made.BodyTruncated, made.ResponseHeaders = res.Body, res.BodyTruncated, res.Headers
 	if res.Code == transport.CodeAddressBlocked {
 		made.Error = o.Refusals.explain(rec, target, res)
-		if w.script.moved && w.request.Restricted && !w.route.endpoint.ByCustomer {
+		if w.script.moved && w.request.Restricted && !o.Catalog.IsRestricted(w.route.app, w.route.endpoint) {
 			w.warnings = append(w.warnings, transform.RestrictedWarning)
 		}
 	}

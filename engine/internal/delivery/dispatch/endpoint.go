@@ -60,7 +60,7 @@ func (w *attempter) resolveMessage(now time.Time) error {
 		}
 	}
 	req.Headers = append(req.Headers, transport.Header(reads.ContentTypeOf(part)))
-	req.Headers, req.Credentials, req.Restricted = appendHeaders(req.Headers, ep), true, ep.ByCustomer
+	req.Headers, req.Credentials, req.Restricted = appendHeaders(req.Headers, ep), true, w.opts.Catalog.IsRestricted(app, ep)
 	req.MessageID = fanout.MessagePrefix.Format(fanout.IDOf(part.ID))
 	req.Test = part.Test
 	req.NeverReject = true // the schedule retries every failure

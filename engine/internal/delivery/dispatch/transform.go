@@ -120,7 +120,7 @@ func (w *attempter) adopt(out *transform.Output) error {
 	}
 	w.script.moved = out.Moved
 	if out.Moved {
-		w.route.target, w.script.chooser, req.Restricted = &out.Target, out.Chooser, out.Restricted
+		w.route.target, w.script.chooser, req.Restricted = &out.Target, out.Chooser, req.Restricted || out.Restricted
 		req.Headers = append(emptied(req.Headers), transport.Header(reads.ContentTypeOf(&w.record.Message)))
 		req.Headers = appendHeaders(req.Headers, &fanout.Endpoint{UserInfo: out.UserInfo, Headers: out.EndpointHeaders})
 	}

@@ -122,7 +122,7 @@ func (s *Service) reportEndpoint(sv *condition.Survey, a account.ID, ep *fanout.
 		return err
 	}
 
-	r := newEndpointReport(sv, a, view, ep)
+	r := s.newEndpointReport(sv, a, view, ep)
 	switch {
 	case h.Blocked:
 		r.add(condition.EndpointBlocked, h.BlockedSince, &h, r.command("endpoints order show"),
@@ -169,9 +169,9 @@ type endpointReport struct {
 	isRestricted bool
 }
 
-func newEndpointReport(sv *condition.Survey, a account.ID, view *catalog.View, ep *fanout.Endpoint) endpointReport {
+func (s *Service) newEndpointReport(sv *condition.Survey, a account.ID, view *catalog.View, ep *fanout.Endpoint) endpointReport {
 	named := nameEndpoint(cmp.Or(view.Endpoint(ep.ID), ep))
-	r := endpointReport{survey: sv, isRestricted: ep.ByCustomer, subject: condition.Subject{Type: condition.OfEndpoint, ID: named.ID, Account: uint64(a), IsCustomer: view.IsCustomer()}}
+	r := endpointReport{survey: sv, isRestricted: s.catalog.IsRestricted(view, ep), subject: condition.Subject{Type: condition.OfEndpoint, ID: named.ID, Account: uint64(a), IsCustomer: view.IsCustomer()}}
 	r.name, r.host = "The endpoint "+named.URLWithoutQuery(), lane.HostName(&ep.Target).Text
 	if ep.Polling {
 		r.name = "The polling endpoint " + cmp.Or(ep.UID, named.ID)

@@ -64,7 +64,7 @@ func (s *Service) reportConsumers(sv *condition.Survey, a account.ID, ep *fanout
 	} else {
 		text += fmt.Sprintf("%s; retention may drop the first at %s", phrase.Plural(worst.Waiting, "message waits", "messages wait"), worst.DropsAt.UTC().Format(time.RFC3339))
 	}
-	r := newEndpointReport(sv, a, view, ep)
+	r := s.newEndpointReport(sv, a, view, ep)
 	r.add(condition.ConsumerBehind, worst.Oldest, &customer.Health{Waiting: int64(worst.Waiting + worst.Dropped)}, r.command("consumers list"), "%s", text)
 	return nil
 }

@@ -1,6 +1,7 @@
 package customers
 
 import (
+	"context"
 	"errors"
 	"slices"
 	"strings"
@@ -42,6 +43,8 @@ type Options struct {
 	Readers func(account.ID, *fanout.Endpoint) ([]polling.Status, error)
 	// Watched returns the conditions that the leader has last read.
 	Watched func() []condition.Condition
+	// IsBlocked reports whether the address guard refuses a URL. A name passes unless it resolves before ctx ends.
+	IsBlocked func(ctx context.Context, host string, port uint16, restricted bool) bool
 }
 
 // New returns a Service.

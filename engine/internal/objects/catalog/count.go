@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/fanout"
@@ -47,6 +48,19 @@ func (n *EndpointCounts) addAccount(s *Service, a account.ID) error {
 		return false
 	}
 	return errors.Join(err, s.EachEndpoint(a, count, nil))
+}
+
+// HasCustomerEndpoint reports whether one of an account's applications has an endpoint.
+func (s *Service) HasCustomerEndpoint(a account.ID) (found bool, err error) {
+	for from, upper := record.Endpoint.Range(); from != nil && !found && err == nil; {
+		var apps []fanout.ID
+		_, from, err = s.selectEndpoints(a, from, upper, func(ep record.EndpointSummary) bool {
+			apps = append(apps, ep.App)
+			return false
+		})
+		found = slices.ContainsFunc(apps, func(app fanout.ID) bool { return s.IsCustomer(a, app) })
+	}
+	return found, err
 }
 
 // EachEndpoint calls selects with every endpoint of an account, and fn with those that it selects. It

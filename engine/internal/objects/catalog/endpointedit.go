@@ -83,7 +83,7 @@ func (s *endpoints) edit(ctx context.Context, a account.ID, app fanout.ID, e end
 func isReported(old *fanout.Endpoint, ep fanout.Endpoint) bool {
 	rotated := ep.Secrets[0].Text != old.Secrets[0].Text
 	ep.UpdatedAt, ep.ByCustomer, ep.Approved, ep.FailingSince = old.UpdatedAt, old.ByCustomer, old.Approved, old.FailingSince
-	ep.Headers, ep.Secrets = old.Headers, old.Secrets
+	ep.Headers, ep.Secrets, ep.Trusted = old.Headers, old.Secrets, old.Trusted
 	return rotated || !bytes.Equal(record.Endpoint.Clear(old), record.Endpoint.Clear(&ep))
 }
 

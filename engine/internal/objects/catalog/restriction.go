@@ -1,10 +1,36 @@
 package catalog
 
 import (
+	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/stored/protocol"
 	"github.com/harepost/harepost/engine/internal/stored/record"
 )
+
+// LacksApproval reports whether ep is a customer's, and yet counts as the company's although nobody has
+// approved its URL. The company's backend may have passed that URL on from the customer.
+func (v *View) LacksApproval(ep *fanout.Endpoint) bool {
+	return v.IsCustomer() && !ep.Polling && !ep.ByCustomer && !ep.Approved && !ep.Trusted
+}
+
+// IsRestricted reports whether ep reaches only the addresses of a restricted endpoint. The other effects of
+// a restriction, such as a customer's budget, depend on ByCustomer alone.
+func (s *endpoints) IsRestricted(v *View, ep *fanout.Endpoint) bool {
+	return ep.ByCustomer || s.opts.RestrictAll && v.LacksApproval(ep)
+}
+
+// NeedsApproval reports whether only Options.RestrictAll restricts ep. If its application cannot be read,
+// ep counts as a customer's.
+func (s *Service) NeedsApproval(a account.ID, ep *fanout.Endpoint) bool {
+	if !s.endpoints.opts.RestrictAll {
+		return false
+	}
+	view, err := s.ViewByID(a, ep.App)
+	if err != nil {
+		view = &View{}
+	}
+	return view.LacksApproval(ep)
+}
 
 // mayRecreate reports whether an upsert of the missing endpoint ref may bring back a customer's URL.
 // A client reads an endpoint, the customer deletes or renames it, and the client writes it back.

@@ -16,6 +16,7 @@ type Options struct {
 	EndpointsPerApp int
 	Ed25519         bool          // the kind of generated secrets
 	RetainDeleted   time.Duration // how long a deleted endpoint stays readable
+	RestrictAll     bool          // see Service.IsRestricted
 
 	NewID  func() fanout.ID                     // returns ascending ids
 	Covers func(a account.ID, host string) bool // reports whether the account may send to host

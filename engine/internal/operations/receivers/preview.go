@@ -39,7 +39,7 @@ func (s *Service) TryScript(ctx context.Context, a account.ID, ep *fanout.Endpoi
 	if err != nil || out.Cancel {
 		return out, err
 	}
-	if out.Restricted && !ep.ByCustomer { // an attempt reports that only if its address is refused
+	if out.Restricted && !ep.ByCustomer && !s.opts.Catalog.NeedsApproval(a, ep) { // an attempt reports that only if its address is refused
 		out.Warnings = append(out.Warnings, transform.RestrictedWarning)
 	}
 	if _, _, warning := ep.Credential.ForTokenURL(ep.Target); warning != "" && (!out.Moved || out.Chooser.MayUse(ep.Credential.OAuth.Owner())) {

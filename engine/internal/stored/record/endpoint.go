@@ -92,8 +92,13 @@ func endpointFields(c *codec.Coder, ep *fanout.Endpoint) {
 			credentialFields(c, ep)
 		}
 	})
-	if c.Optional(1, protocol.Release0_3, "lifting an endpoint's restriction", ep.Approved) {
+	// Trusted is this field with the value false. Earlier releases read that as no approval, so it needs
+	// no new format, and prevents no downgrade.
+	if c.Optional(1, protocol.Release0_3, "approving an endpoint's URL", ep.Approved || ep.Trusted) {
 		c.Bool(&ep.Approved)
+		if c.Decoding() {
+			ep.Trusted = !ep.Approved
+		}
 	}
 	if c.Optional(2, protocol.Release0_3, "the reason for disabling an endpoint", ep.DisabledReason != "") {
 		c.String(&ep.DisabledReason)
@@ -186,6 +191,7 @@ func endpointChanges(old, ep *fanout.Endpoint) (c audit.Changes) {
 	c.Value("polling", old.Polling, ep.Polling)
 	c.Hidden("poll_token", old.Polling && !slices.Equal(old.PollTokens, ep.PollTokens))
 	c.Value("restricted", old.ByCustomer, ep.ByCustomer)
+	c.Value("approved", old.Trusted, ep.Trusted)
 	c.Value("event_types", old.EventTypes, ep.EventTypes)
 	c.Value("channels", old.Channels, ep.Channels)
 	c.Value("rate_limit", old.Rate, ep.Rate)

@@ -86,7 +86,7 @@ func TestEveryFieldRoundTrips(t *testing.T) {
 	}
 	parts := endpoint.Credential
 	deleted := endpoint
-	deleted.Deleted = true
+	deleted.Deleted, deleted.Trusted = true, true
 	grouped := sampleType
 	grouped.MoreFeatureFlags, grouped.GroupName = []string{"a", "b"}, "orders"
 	for _, sample := range []any{
@@ -104,6 +104,7 @@ func TestEveryFieldRoundTrips(t *testing.T) {
 	roundTrip(t, Endpoint, sampleEndpoint)
 	roundTrip(t, Endpoint, endpoint)
 	roundTrip(t, Endpoint, fanout.Endpoint{})
+	roundTrip(t, Endpoint, fanout.Endpoint{Trusted: true})
 	roundTrip(t, DeletedEndpoint, deletedEndpoint())
 	roundTrip(t, EventType, sampleType)
 	roundTrip(t, EventType, grouped)
@@ -132,7 +133,7 @@ func TestReceivedRequestRoundTrips(t *testing.T) {
 
 func checkSummary(t *testing.T, ep *fanout.Endpoint) {
 	t.Helper()
-	hasOptional := ep.Approved || ep.DisabledReason != "" || ep.OfInbox || ep.Polling || !reflect.ValueOf(ep.Handling).IsZero()
+	hasOptional := ep.Approved || ep.Trusted || ep.DisabledReason != "" || ep.OfInbox || ep.Polling || !reflect.ValueOf(ep.Handling).IsZero()
 	want := EndpointSummary{ep.ID, ep.App, ep.Disabled, !ep.FailingSince.IsZero(), hasOptional}
 	if got, err := SummarizeEndpoint(Endpoint.Clear(ep)); got != want || err != nil {
 		t.Errorf("summary %+v, %v, want %+v", got, err, want)

@@ -7,7 +7,7 @@ import { reload } from "../shared/router.js";
 import { button, card, codeBlock, notice, toast } from "../shared/widgets.js";
 import { app, isSender, may } from "./context.js";
 
-/** @typedef {{id: string, url: string, restricted: boolean}} Endpoint */
+/** @typedef {{id: string, url: string, restricted: boolean, needsApproval?: boolean}} Endpoint */
 
 /** @param {Endpoint} endpoint */
 async function loadHeaders({ id }) {
@@ -62,11 +62,11 @@ async function restrict({ id }) {
 
 /**
  * Warns a customer before a change that restricts the endpoint.
- * @param {{restricted?: boolean}} endpoint
+ * @param {{restricted?: boolean, needsApproval?: boolean}} endpoint
  * @param {string} change The subject of the sentence.
  */
-export function restrictionWarning({ restricted }, change) {
-  return !isSender && !restricted && notice("warn", h("strong", {}, `${change} restricts this endpoint to public addresses.`),
+export function restrictionWarning({ restricted, needsApproval }, change) {
+  return !isSender && !restricted && !needsApproval && notice("warn", h("strong", {}, `${change} restricts this endpoint to public addresses.`),
     " If its URL is in the sender's own network, it gets no messages until the sender approves it. Undoing the change does not help.");
 }
 
@@ -75,9 +75,9 @@ export function restrictionWarning({ restricted }, change) {
  * @param {Endpoint} endpoint
  */
 export function restrictionCard(endpoint) {
-  const [description, label, action] = endpoint.restricted
-    ? ["Restricted, as every URL from a customer is. It reaches only public addresses, and those in " +
-      "--portal-egress-allow.", "Approve URL", approve]
+  const reason = endpoint.needsApproval ? "as every URL is that nobody has approved" : "as every URL from a customer is";
+  const [description, label, action] = endpoint.restricted || endpoint.needsApproval
+    ? [`Restricted, ${reason}. It reaches only public addresses, and those in --portal-egress-allow.`, "Approve URL", approve]
     : ["Not restricted. It also reaches the private addresses in --egress-allow.", "Restrict", restrict];
   const actions = may("ManageEndpoint") && button(label, () => action(endpoint));
   return card({ title: "Network access", description, actions });

@@ -33,7 +33,7 @@ function secretDialog(inbox, { secretName }) {
   return formDialog({ title: inbox.ready ? "Rotate the secret" : "Set the secret", submit: "Save", onSubmit },
     secretField("Secret", { name: "secret", required: true, hint: `The provider's ${secretName}. It is never shown again.` }),
     inbox.ready && select("The old secret expires", {
-      name: "grace", value: "86400", options: gracePeriods, hint: "Until then, the inbox accepts both. A handler that verifies the provider's signature needs the new secret immediately.",
+      name: "grace", value: "86400", options: gracePeriods, hint: "Until then, the inbox accepts both. Your handler needs the new secret by then for Stripe and Standard Webhooks, and immediately for other providers.",
     }));
 }
 

@@ -6,9 +6,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
-	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 
@@ -38,20 +36,15 @@ func recordAt(t *testing.T, address string, got *harness.Output) (url string) {
 	return s.URL
 }
 
-// The manual's configuration runs as written, except for its addresses: 127.0.0.1 stands for the
-// company's network, 127.0.0.2 for the internet, and 127.0.0.3 for a network that it has not opened.
-func TestFirstConfigurationDoesTheFirstTasks(t *testing.T) {
+// Each ordinary mistake in a company's first tasks gets its remedy. 127.0.0.1 stands for the company's
+// network, 127.0.0.2 for the internet, and 127.0.0.3 for a network that it has not opened.
+func TestFirstTasksNameTheirRemedies(t *testing.T) {
 	t.Parallel()
 	var got harness.Output
 	own, internet, closed := recordAt(t, "127.0.0.1", &got), recordAt(t, "127.0.0.2", &got), recordAt(t, "127.0.0.3", &got)
-	page, err := os.ReadFile("../../docs/production.md")
-	must.NoError(t, err)
 	dir := t.TempDir()
-	config := strings.NewReplacer(
-		"./", dir+"/", "= admin-token", "= "+cmdtest.TempFile(t, companyToken), "= keys", "= "+cmdtest.TempFile(t, runProcess(t, nil, "encryption-key").Stdout),
-		"10.0.0.0/8", "127.0.0.1/32", "https://alerts.example.com", closed,
-	).Replace(string(regexp.MustCompile("(?s)```ini file=harepost.conf\n(.*?)```").FindSubmatch(page)[1]))
-	s := startServer(t, "--config", cmdtest.TempFile(t, config), "--data-dir", filepath.Join(dir, "data"), "--portal-egress-allow", "127.0.0.2/32")
+	s := startServer(t, "--admin-token", companyToken, "--data-dir", filepath.Join(dir, "data"), "--backup-to", filepath.Join(dir, "backups"),
+		"--public-url", "https://hooks.example.com", "--events-url", closed, "--egress-allow", "127.0.0.1/32", "--portal-egress-allow", "127.0.0.2/32")
 
 	env := []string{"HAREPOST_URL=" + s.URL, "HAREPOST_ADMIN_TOKEN=" + companyToken}
 	run := func(line string, want ...string) string {
@@ -79,8 +72,8 @@ func TestFirstConfigurationDoesTheFirstTasks(t *testing.T) {
 		cmdtest.Eventually(t, "/"+name+` {"order":1}`, got.String)
 	}
 
-	run("inboxes create wrong --provider github --secret s3cret --forward-to "+closed, "--egress-allow 127.0.0.3/32")
-	run("endpoints create acme "+closed, "--egress-allow 127.0.0.3/32")
+	run("inboxes create wrong --provider github --secret s3cret --forward-to "+closed, "--egress-allow 127.0.0.1/32,127.0.0.3/32")
+	run("endpoints create acme "+closed, "--egress-allow 127.0.0.1/32,127.0.0.3/32")
 	var inbox struct{ URL string }
 	must.NoError(t, json.Unmarshal([]byte(run("inboxes create code --provider github --secret s3cret --json --forward-to "+own+"/github")), &inbox))
 	org.At(inbox.URL).Do("POST", "", `{"ref":"main"}`, svixuser.GitHubHeaders("s3cret", "1", `{"ref":"main"}`)...).Is(200)

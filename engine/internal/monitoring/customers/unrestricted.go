@@ -1,0 +1,115 @@
+package customers
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/engine/internal/stored/record"
+	"github.com/harepost/harepost/internal/condition"
+	"github.com/harepost/harepost/internal/phrase"
+)
+
+const (
+	previewTime    = 20 * time.Second // for all lookups; a command waits 30 s by default
+	previewLookups = 32               // at a time
+)
+
+// UnrestrictedReporter returns the condition.Reporter for a server whose endpoints can reach private ranges.
+// Only for a caller who asks for its kind does it resolve the endpoints' hosts, and list those that
+// --restrict-endpoints would block.
+func (s *Service) UnrestrictedReporter(ranges string) condition.Reporter {
+	return func(sv *condition.Survey) error {
+		hasEndpoints := false
+		err := s.eachAccount(account.ID(sv.Account), func(a account.ID) (err error) {
+			sv.Examined(1)
+			if !hasEndpoints {
+				hasEndpoints, err = s.catalog.HasCustomerEndpoint(a)
+			}
+			return err
+		})
+		if !hasEndpoints {
+			return err
+		}
+		risk := condition.Condition{
+			Kind: condition.EndpointsUnrestricted, Subject: condition.Subject{Type: condition.OfServer},
+			Cause:   "Endpoints that are created with an API key can reach " + ranges + ", even if a customer has chosen their URL.",
+			Command: condition.Command("status --kind", condition.EndpointsUnrestricted.Name),
+		}
+		if sv.Wanted == risk.Kind {
+			var summary string
+			summary, err = s.previewRestriction(sv)
+			risk.Cause, risk.Command = risk.Cause+" "+summary, ""
+		}
+		sv.Add(risk)
+		return err
+	}
+}
+
+// previewRestriction adds a condition for each endpoint that the setting would block, and sums them up.
+func (s *Service) previewRestriction(sv *condition.Survey) (summary string, err error) {
+	ctx, cancel := context.WithTimeout(s.core.Context(), previewTime)
+	defer cancel()
+	var (
+		checks             sync.WaitGroup
+		slots              = make(chan struct{}, previewLookups)
+		adding             sync.Mutex
+		blocked, unchecked atomic.Int64
+	)
+	err = s.eachAccount(account.ID(sv.Account), func(a account.ID) (first error) {
+		err := s.catalog.EachEndpoint(a, func(record.EndpointSummary) bool { return true }, func(listed *fanout.Endpoint) {
+			view, err := s.catalog.ViewByID(a, listed.App)
+			if err != nil {
+				if !errors.Is(err, fanout.ErrNotFound) {
+					first = cmp.Or(first, err)
+				}
+				return
+			}
+			ep := view.Endpoint(listed.ID) // it has the token URL, which is stored encrypted
+			if ep == nil || !view.LacksApproval(ep) {
+				return
+			}
+			slots <- struct{}{}
+			checks.Go(func() {
+				defer func() { <-slots }()
+				if s.needsPrivateAddress(ctx, ep) {
+					blocked.Add(1)
+					adding.Lock()
+					defer adding.Unlock()
+					r := s.newEndpointReport(sv, a, view, ep)
+					r.subject.IsCustomer = false // the decision is the company's
+					sv.Add(condition.Condition{
+						Kind: condition.EndpointsUnrestricted, Subject: r.subject, Since: ep.CreatedAt,
+						Cause:   r.name + " would be blocked by --restrict-endpoints.",
+						Advice:  "If you trust the URL, approve it: `harepost endpoints update APP ENDPOINT --target URL --trust-target`.",
+						Command: r.command("endpoints get --account-id " + a.String()),
+					})
+				} else if ctx.Err() != nil {
+					unchecked.Add(1)
+				}
+			})
+		})
+		return cmp.Or(err, first)
+	})
+	checks.Wait()
+	summary = fmt.Sprintf("--restrict-endpoints would block %s.", phrase.Plural(blocked.Load(), "endpoint", "endpoints"))
+	if n := unchecked.Load(); n > 0 {
+		summary += fmt.Sprintf(" Up to %d more were not resolved in time: ask again.", n)
+	}
+	return summary, err
+}
+
+// needsPrivateAddress reports whether only a request that is not restricted can reach ep, or its token URL.
+func (s *Service) needsPrivateAddress(ctx context.Context, ep *fanout.Endpoint) bool {
+	needs := func(host string, port uint16) bool {
+		return s.opts.IsBlocked(ctx, host, port, true) && !s.opts.IsBlocked(ctx, host, port, false)
+	}
+	o := ep.Credential.OAuth
+	return needs(ep.Target.Host, ep.Target.Port) || o != nil && !o.ByCustomer && needs(o.TokenURL.Host, o.TokenURL.Port)
+}

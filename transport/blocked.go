@@ -1,0 +1,111 @@
+package transport
+
+import (
+	"cmp"
+	"errors"
+	"net/netip"
+	"strconv"
+	"strings"
+
+	"github.com/harepost/harepost/transport/internal/hostname"
+)
+
+// BlockedError reports that connections to a host are not allowed. Its text names neither the
+// resolved address nor the rule, so it can be shown to an account without revealing the server's
+// network.
+type BlockedError struct {
+	Host string
+
+	// Address is the refused address. It is invalid if the name itself was refused. See Reason.
+	Address netip.Addr
+
+	// Restricted is true if the request was; see Request.Restricted.
+	Restricted bool
+
+	badPort uint16   // the port, if that was refused instead of the host
+	port    uint16   // of the request
+	options *Options // of the transport that has refused it, or nil
+}
+
+// newBlockedError describes err, with which a dialer refused host.
+func (t *Transport) newBlockedError(host string, port uint16, err error, restricted bool) *BlockedError {
+	blocked := &BlockedError{Host: host, Restricted: restricted, port: port, options: &t.options}
+	if r, ok := errors.AsType[*refusal](err); ok {
+		blocked.Address = r.address
+	}
+	return blocked
+}
+
+func (e *BlockedError) Error() string {
+	return "transport: host " + e.Host + ": " + faultBlocked.detail
+}
+
+// approveAdvice names the command that makes an endpoint's requests no longer Restricted.
+const approveAdvice = "approve the URL with `harepost endpoints update APP ENDPOINT --target URL --trust-target`"
+
+// Reason returns the refused address and the setting that would allow it. Show it only to the operator
+// and trusted accounts.
+func (e *BlockedError) Reason() string {
+	if e.badPort != 0 {
+		return "port " + strconv.Itoa(int(e.badPort)) + " belongs to another protocol: if you chose it, " + approveAdvice
+	}
+	address := e.Address.Unmap()
+	if hostname.Normalize(e.Host) == "localhost" {
+		address = netip.AddrFrom4([4]byte{127, 0, 0, 1})
+	}
+	problem := "address " + address.String()
+	if _, literal := ParseLiteral(e.Host); !literal {
+		problem = strconv.Quote(e.Host) + " has the " + problem
+	}
+	o := cmp.Or(e.options, &Options{})
+	unrestricted := newGuard(o.EgressAllow, o.Forbidden)
+	switch {
+	case unrestricted.own(address, e.port):
+		return problem + ", where Harepost itself listens on port " + strconv.Itoa(int(e.port)) + ": no setting allows that, so correct the URL"
+	case address.IsValid():
+		problem += ", which is not public: "
+	default:
+		problem = strconv.Quote(e.Host) + " is a private name: "
+	}
+
+	allow := o.adviseRange("egress-allow", o.EgressAllow, address)
+	if !e.Restricted {
+		return problem + allow
+	}
+	approve := "if you trust it, " + approveAdvice
+	if mayReach := unrestricted.allowed(address, e.port) || !address.IsValid() && len(unrestricted.allow) > 0; !mayReach {
+		approve += ", and " + allow
+	}
+	return problem + approve + "; to open it to all customers instead, " + o.adviseRange("portal-egress-allow", o.PortalEgressAllow, address)
+}
+
+// adviseRange says how to add an address, which may be unknown, to the ranges of a setting. It gives
+// the whole new value, because a new value replaces the present one.
+func (o *Options) adviseRange(setting string, present []netip.Prefix, address netip.Addr) string {
+	var ranges []string
+	for _, p := range present {
+		ranges = append(ranges, p.String())
+	}
+	added, remark := privateIPv4[0], " (or another range, if that lacks its address)"
+	if address.IsValid() {
+		added, remark = allowanceFor(address), ""
+	}
+	value := strings.Join(append(ranges, added.String()), ",")
+	if o.AdviseSetting == nil {
+		return "start the server with --" + setting + " " + value + remark
+	}
+	return o.AdviseSetting(setting, value) + remark
+}
+
+// allowanceFor returns the range that an operator most likely means to allow: the whole private
+// IPv4 range that a belongs to, else only a.
+func allowanceFor(a netip.Addr) netip.Prefix {
+	for _, p := range privateIPv4 {
+		if p.Contains(a) {
+			return p
+		}
+	}
+	return netip.PrefixFrom(a, a.BitLen())
+}
+
+var privateIPv4 = prefixes("10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16")
