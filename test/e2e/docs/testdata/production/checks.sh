@@ -1,0 +1,42 @@
+# Plays the customer, Stripe and a stranger against the server that production.md has set up.
+site=https://hooks.example.com
+call() { curl -sS -H 'Content-Type: application/json' "$@"; }
+has() { grep -F -- "$1" || { echo "missing: $1" && return 1; }; }
+arrives() { timeout 30 sh -c 'until grep -- "$0" /run/got/requests; do sleep 0.1; done' "$1"; }
+
+arrives '10.0.0.5 /hook .*hello'
+arrives '10.0.0.5 /nightly '
+arrives 'hooks.slack.com /services/T000/B000/XXXX .*text'
+
+# The portal may be embedded, and finds its files.
+link=$(harepost apps portal acme | grep -o "$site/[^ ]*")
+call -f -D /run/headers -o /run/page "${link%#*}"
+has 'frame-ancestors https://app.example.com' </run/headers
+files=$(grep -oE '(href|src)="[^"]+"' /run/page | cut -d'"' -f2)
+test -n "$files"
+for file in $files; do call -f -o /dev/null "$site/console/${file#/console/}"; done
+
+# The customer adds an endpoint. So does the company's backend, with a URL that the customer has entered.
+key=$(harepost keys create --name backend | grep -o 'hp_live_[0-9A-Za-z]\{32\}')
+call -f $site/api/v1/app/acme/endpoint -H "X-Harepost-Token: ${link#*key=}" -d '{"url":"https://customer.example.com/acme"}'
+call -fi $site/api/v1/app/acme/endpoint -H "Authorization: Bearer $key" -d '{"url":"http://10.0.0.5:3000/internal/admin"}' | has 'no message will arrive'
+harepost messages send acme order.paid --data '{"order":1}'
+arrives 'customer.example.com /acme .*order'
+timeout 30 sh -c 'until harepost status --kind endpoint_failing | grep "internal/admin"; do sleep 0.1; done'
+if grep internal/admin /run/got/requests; then exit 1; fi
+
+# Stripe's event reaches the handler, with a signature.
+body='{"id":"evt_1","type":"invoice.paid"}' time=$(date +%s)
+signature=$(printf '%s' "$time.$body" | openssl dgst -sha256 -hmac whsec_from_stripe -r | cut -d' ' -f1)
+call -f "$(harepost inboxes get stripe | grep -o "$site/in/[^ ]*")" -H "Stripe-Signature: t=$time,v1=$signature" -d "$body"
+arrives '10.0.0.5 /stripe t=.*,v1=.*evt_1'
+
+# Only the company's network reaches the console, the /v1 API and the metrics.
+for path in console/ v1/session metrics; do
+	call -f -o /dev/null --interface 10.0.0.5 -H "Authorization: Bearer $key" $site/$path
+	call -w '%{http_code}' -o /dev/null -H "Authorization: Bearer $key" $site/$path | has 403
+done
+
+# Following the advice for a service on this machine keeps the present range.
+{ harepost send http://localhost:81/ --data '{}' 2>&1 || true; } | has 'egress-allow = 10.0.0.0/8,127.0.0.1/32` in /etc/harepost/harepost.conf'
+harepost status --strict
