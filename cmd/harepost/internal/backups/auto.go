@@ -38,7 +38,8 @@ func (s *Scheduler) latestAfter(t time.Time) time.Time {
 // downtime, and count as one.
 func countNights(older, newer time.Time, maxGap int, schedule *cron.Expression) (n int) {
 	for t := schedule.Next(older); !t.After(newer); t = schedule.Next(t) {
-		if n++; n > maxGap {
+		n++
+		if n > maxGap {
 			return 1
 		}
 	}

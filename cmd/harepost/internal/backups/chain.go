@@ -79,7 +79,8 @@ func (c *chain) addVerified(ctx context.Context, parts []part) error {
 	err := inParallel(len(parts), func(i int) error {
 		p := &fetched{part: parts[i]}
 		err := (&Choice{target: c.target}).fetch(ctx, decoder, p)
-		if isIntact[i] = err == nil && p.damage == nil; errors.Is(err, fs.ErrNotExist) {
+		isIntact[i] = err == nil && p.damage == nil
+		if errors.Is(err, fs.ErrNotExist) {
 			return nil
 		}
 		return err

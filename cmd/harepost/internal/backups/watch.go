@@ -38,7 +38,8 @@ func (w *writer) watchLog(ctx context.Context) {
 	timed, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	w.watchAt = time.Now().Add(watchInterval)
-	if err := w.watchPage(timed, base, shipped); ctx.Err() == nil {
+	err := w.watchPage(timed, base, shipped)
+	if ctx.Err() == nil {
 		w.update(func(p *progress) { p.watches.note(err, w.Logger, "check the continuous backup for gaps") })
 	}
 }
@@ -88,16 +89,24 @@ func (w *writer) canReadAfter(ctx context.Context, index uint64) (bool, error) {
 
 // noteGap reports that a restore would stop at the end of c, and makes a full backup due.
 func (w *writer) noteGap(c *chain) {
-	folder, now := w.Target.Locate(c.folder), w.Source.Now()
-	w.Logger.Warn("a part of the continuous backup has vanished or is damaged, so a full backup must replace it", "folder", folder, "after_index", c.end)
+	var backupAt time.Time
+	w.update(func(p *progress) { backupAt = p.last.time })
+	w.reportGap(c, backupAt)
 	w.update(func(p *progress) {
-		wholeUntil := maxTime(c.endAt, p.last.time)
-		p.chainStart, p.wholeAt = p.shipped.index, time.Now().Add(wholeUntil.Sub(now))
+		p.chainStart, p.wholeAt = p.shipped.index, time.Now().Add(w.gap.wholeUntil.Sub(w.gap.foundAt))
 		if next := w.gap.repairedAt.Add(minRepairInterval); time.Now().Before(next) {
 			p.rebaseAt = next
 		} else {
 			w.gap.repairedAt = time.Now()
 		}
-		w.gap.folder, w.gap.wholeUntil, w.gap.foundAt = folder, wholeUntil, now
+	})
+}
+
+// reportGap logs the gap at the end of c, and keeps it for the conditions. backupAt is the time of c's base.
+func (w *writer) reportGap(c *chain, backupAt time.Time) {
+	folder, now := w.Target.Locate(c.folder), w.Source.Now()
+	w.Logger.Warn("a part of the continuous backup has vanished or is damaged, so a full backup must replace it", "folder", folder, "after_index", c.end)
+	w.update(func(*progress) {
+		w.gap.folder, w.gap.wholeUntil, w.gap.foundAt = folder, maxTime(c.endAt, backupAt), now
 	})
 }

@@ -52,6 +52,19 @@ func TestVanishedPartIsReportedAndReplacedOnceADay(t *testing.T) {
 	}
 }
 
+func TestPartThatVanishedBeforeAStartIsReported(t *testing.T) {
+	withThreeBackups(t, func(t *testing.T, s *server, _ string) {
+		s.ship("a")
+		lost := s.lastPart()
+		s.ship("b")
+		s.stop()
+		must.NoError(t, os.Remove(lost))
+		s, _ = s.restart()
+		s.expectCondition(condition.BackupsVanished, "A newer full backup has the data")
+		must.Equal(t, "the gap", s.expectRestore(Want{}, "a b").Gap, "")
+	})
+}
+
 func TestPartThatOnlyAListingSkipsIsNoGap(t *testing.T) {
 	withThreeBackups(t, func(t *testing.T, s *server, _ string) {
 		s.ship("a")

@@ -167,6 +167,9 @@ func (w *writer) open(ctx context.Context) (err error) {
 		w.Logger.Warn("the remains of an interrupted upload of the log were not removed", "error", err)
 	}
 	w.beginShipping(log)
+	if w.LogInterval > 0 && log.base > 0 && log.last.last.index > log.end {
+		w.reportGap(log, series.checked()[0].time) // beginShipping has made a full backup due
+	}
 	w.update(func(p *progress) {
 		if p.known = series.names(); p.known[w.loss.backup] {
 			w.loss = loss{}
