@@ -163,6 +163,7 @@ test("on a bad day the verdict, the figures and the chart fit one screen, and a 
   const chart = await bounds(page.getByRole("img", { name: /^Deliveries per/ }));
   assert(chart.bottom <= 900, `the chart ends at ${chart.bottom}`);
   await page.setViewportSize({ width: 360, height: 740 });
+  await reload(page);
   const figure = await bounds(page.locator(".figures > div").first());
   assert(figure.bottom <= 740, `the first figure ends at ${figure.bottom}`);
 });

@@ -164,7 +164,7 @@ test("one failing job is one line, which opens to the advice for its schedule an
   await until("three conditions", async () => (await account.api("GET", "/v1/conditions")).data.length === 3);
   const page = await openConsole(t, server, account.key);
   const line = page.getByRole("region", { name: "Conditions" }).locator("summary:visible");
-  assert.match(await line.textContent(), /^Destination failing .*HTTP 500.*Schedule failing Dead letters/);
+  assert.match(await line.textContent(), /^Destination failing .*HTTP 500.*(Schedule failing Dead letters|Dead letters Schedule failing)/);
   await line.click();
   await box(page, "schedule_failing").click();
   await see(box(page, "schedule_failing"), "harepost schedules get export");

@@ -48,8 +48,8 @@ const maxListed = 1000;
 /** More conditions of one kind than this share a line. */
 const maxLinesPerKind = 2;
 
-/** Further lines are folded, so that the overview's figures and chart stay on the first screen. */
-const maxLines = 5;
+/** Further lines are folded, so that the overview's figures and chart stay on the first screen. On a phone, lines wrap. */
+const maxLines = () => matchMedia("(width >= 60rem)").matches ? 5 : 3;
 
 /** @type {Record<string, [Tone, string]>} */
 const severities = { error: ["bad", "Error"], warning: ["warn", "Warning"], notice: ["info", "Notice"] };
@@ -230,8 +230,8 @@ function conditionLines(list, extrasOf) {
     const summary = { label: badge(toneOf({ severity }), title), text: `${number(total)} in all` };
     return line({ "data-key": kind }, summary, listedLines(conditions, total, extrasOf));
   });
-  if (lines.length <= maxLines) return lines;
-  const rest = lines.splice(maxLines - 1);
+  if (lines.length <= maxLines()) return lines;
+  const rest = lines.splice(maxLines() - 1);
   return [...lines, line({ "data-key": "more" }, { text: `${rest.length} more` }, rest)];
 }
 
