@@ -19,16 +19,23 @@ func TestProductionPageLeadsToAWorkingServer(t *testing.T) {
 	t.Parallel()
 	harnesstest.NeedMounts(t)
 	harnesstest.Need(t, "bash", "ip", "nginx", "curl", "openssl", "useradd", "setpriv", "systemd-analyze")
-	script := readText(t, "testdata/production/machine.sh") + "set -x\n"
-	for _, b := range readBlocks(t, manual+"production.md") {
-		if b.lang == "sh" {
-			script += b.text
-			continue
+	page := func(heading string) (script string) {
+		for _, b := range sectionBlocks(t, manual+"production.md", heading) {
+			if firstLine, _, _ := strings.Cut(b.text, "\n"); b.lang != "sh" {
+				script += fmt.Sprintf("cat >%s <<'FILE'\n%sFILE\n", strings.TrimPrefix(firstLine, "# "), b.text)
+			} else {
+				script += b.text
+			}
 		}
-		firstLine, _, _ := strings.Cut(b.text, "\n")
-		script += fmt.Sprintf("cat >%s <<'FILE'\n%sFILE\n", strings.TrimPrefix(firstLine, "# "), b.text)
+		return script
 	}
-	script += readText(t, "testdata/production/checks.sh")
+	var steps []string
+	for _, m := range matchesInFile(t, manual+"production.md", `(?m)^## (\d\. .*)$`) {
+		steps = append(steps, page(m[1]))
+	}
+	script := readText(t, "testdata/production/machine.sh") + "set -x\n" + strings.Join(steps, "") + readText(t, "testdata/production/checks.sh")
+	// The last section repeats step 1, and then steps 3, 4 and 7.
+	script += "lose_machine\n" + steps[0] + page("After a real loss") + steps[2] + steps[3] + steps[6] + "harepost messages list stripe | has invoice.paid\n"
 
 	repository, err := filepath.Abs(root)
 	must.NoError(t, err)

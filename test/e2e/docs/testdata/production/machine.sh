@@ -49,7 +49,7 @@ echo whsec_from_stripe >/root/stripe.txt
 systemctl() {
 	case "$*" in
 	daemon-reload) systemd-analyze verify /etc/systemd/system/harepost.{service,socket} ;;
-	"reload-or-restart nginx") nginx ;;
+	"reload-or-restart nginx") test -s /run/nginx.pid || nginx ;;
 	"enable --now harepost.socket harepost.service") start_unit ;;
 	*) echo "the test does not know: systemctl $*" && return 1 ;;
 	esac
@@ -71,4 +71,18 @@ start_unit() {
 		umask $(setting UMask)
 		exec setpriv --reuid harepost --regid harepost --clear-groups \
 			systemd-socket-activate -l $(setting ListenStream) ${variables[*]} $(setting ExecStart)" &
+	server=$!
+}
+
+# lose_machine leaves the backups and a plain copy of /etc/harepost. The server's user gets another id.
+lose_machine() {
+	harepost backup --now
+	kill -KILL $server
+	wait $server || true
+	rm -r /var/lib/harepost /etc/systemd/system/harepost.*
+	chown -R root:root /etc/harepost
+	local id
+	id=$(id -u harepost)
+	userdel harepost
+	useradd --system --uid "$id" other
 }
