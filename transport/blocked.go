@@ -5,7 +5,6 @@ import (
 	"errors"
 	"net/netip"
 	"strconv"
-	"strings"
 
 	"github.com/harepost/harepost/transport/internal/hostname"
 )
@@ -68,33 +67,37 @@ func (e *BlockedError) Reason() string {
 		problem = strconv.Quote(e.Host) + " is a private name: "
 	}
 
-	allow := o.adviseRange("egress-allow", o.EgressAllow, address)
+	allow := o.adviseRange("egress-allow", o.EgressAllow, privateIPv4[0]) + " (or another range, if that lacks its address)"
+	mayReach := len(o.EgressAllow) > 0
+	if address.IsValid() {
+		allow, mayReach = o.adviseRange("egress-allow", o.EgressAllow, allowanceFor(address)), unrestricted.allowed(address, e.port)
+	}
 	if !e.Restricted {
 		return problem + allow
 	}
-	approve := "if you trust it, " + approveAdvice
-	if mayReach := unrestricted.allowed(address, e.port) || !address.IsValid() && len(unrestricted.allow) > 0; !mayReach {
-		approve += ", and " + allow
+	advice := "if you trust it, " + approveAdvice
+	if !mayReach {
+		advice += ", and " + allow
 	}
-	return problem + approve + "; to open it to all customers instead, " + o.adviseRange("portal-egress-allow", o.PortalEgressAllow, address)
+	if address.IsValid() { // and not its whole range, which customers must not reach
+		only := netip.PrefixFrom(address, address.BitLen())
+		advice += "; to open this address to all customers instead, " + o.adviseRange("portal-egress-allow", o.PortalEgressAllow, only)
+	}
+	return problem + advice
 }
 
-// adviseRange says how to add an address, which may be unknown, to the ranges of a setting. It gives
-// the whole new value, because a new value replaces the present one.
-func (o *Options) adviseRange(setting string, present []netip.Prefix, address netip.Addr) string {
-	var ranges []string
+// adviseRange says how to add a range to those of a setting. It gives the whole new value, because a
+// new value replaces the present one.
+func (o *Options) adviseRange(setting string, present []netip.Prefix, added netip.Prefix) string {
+	var value string
 	for _, p := range present {
-		ranges = append(ranges, p.String())
+		value += p.String() + ","
 	}
-	added, remark := privateIPv4[0], " (or another range, if that lacks its address)"
-	if address.IsValid() {
-		added, remark = allowanceFor(address), ""
-	}
-	value := strings.Join(append(ranges, added.String()), ",")
+	value += added.String()
 	if o.AdviseSetting == nil {
-		return "start the server with --" + setting + " " + value + remark
+		return "start the server with --" + setting + " " + value
 	}
-	return o.AdviseSetting(setting, value) + remark
+	return o.AdviseSetting(setting, value)
 }
 
 // allowanceFor returns the range that an operator most likely means to allow: the whole private

@@ -67,7 +67,7 @@ func TestFollowingTheReasonAllowsTheAddress(t *testing.T) {
 	}
 	for host, needsRange := range map[string]bool{"10.0.0.5": false, "orders": false, "127.0.0.1": true} {
 		reason := check("10.0.0.0/8", host, 3000, true).Reason()
-		if !strings.Contains(reason, "--trust-target") || strings.Contains(reason, "--egress-allow") != needsRange {
+		if !strings.Contains(reason, "--trust-target") || strings.Contains(reason, "--egress-allow") != needsRange || strings.Contains(reason, "--portal-egress-allow 10.0.0.0/8") {
 			t.Errorf("for a restricted request: %s", reason)
 		}
 	}

@@ -342,6 +342,6 @@ func TestSecondAccountWithANameWarns(t *testing.T) {
 	if out := s.run("accounts create other", exit.OK); strings.Contains(out, "warning") {
 		t.Errorf("a new name: %s", out)
 	}
-	s.run("accounts create live", exit.OK, "warning: the account "+s.account+` has the name "live" too`)
+	s.run("accounts create live", exit.OK, "warning: the account "+s.account+` has the name "live" too`, "harepost accounts delete acc_")
 	s.run("accounts set other --name live", exit.OK, `has the name "live" too`)
 }

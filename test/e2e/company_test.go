@@ -9,7 +9,7 @@ import (
 	"net/http/httptest"
 	"os/exec"
 	"path/filepath"
-	"slices"
+	"regexp"
 	"strings"
 	"sync"
 	"testing"
@@ -56,7 +56,8 @@ func startCompany(t *testing.T) *company {
 	t.Cleanup(pager.Close)
 	c.receiver, c.pager = receiver.URL, pager.URL
 	c.serverProcess = startServer(t, "--data-dir", filepath.Join(t.TempDir(), "data"), "--admin-token", companyToken, "--trusted-accounts",
-		"--egress-allow", "127.0.0.1/32", "--allow-http-targets", "--events-url", pager.URL, "--svix-retry-schedule", "1ms")
+		"--egress-allow", "127.0.0.1/32", "--portal-egress-allow", "127.0.0.1/32", "--restrict-endpoints",
+		"--allow-http-targets", "--events-url", pager.URL, "--svix-retry-schedule", "1ms")
 	c.key = companyToken
 	c.key = c.post("/v1/accounts", `{"name":"Shop"}`)["api_key"].(string)
 	return c
@@ -188,8 +189,8 @@ func TestCompanyIsGreenWithDeadCustomersAndSeesItsOwnTrouble(t *testing.T) {
 		must.NoError(t, json.Unmarshal([]byte(c.get("/v1/conditions", c.key)), &overview))
 		must.Equal(t, "the first of the overview", overview.Data[0].Kind+" "+overview.Data[0].Owner, step.kind+" company")
 		r := c.run("status", "--strict")
-		lines := strings.Split(r.Stdout, "\n")
-		if i := slices.IndexFunc(lines, func(l string) bool { return strings.HasPrefix(l, "warning") }); r.Status != 1 || i < 0 || !strings.Contains(lines[i], step.cause) {
+		// All three have one receiver, so they share the first entry.
+		if entries := regexp.MustCompile(`(?m)^(warning|notice) `).Split(r.Stdout, -1); r.Status != 1 || len(entries) < 2 || !strings.Contains(entries[1], step.cause) {
 			t.Errorf("status does not begin with %q: %+v", step.cause, r)
 		}
 		alerts = append(alerts, step.alert)

@@ -120,8 +120,9 @@ func TestCommandsLeadFromOneFailingReceiverToItsBacklog(t *testing.T) {
 		cmdtest.Eventually(t, text, func() string { out = run(args...); return out })
 		return out
 	}
-	run("send", handler.URL(), "--data={}", "--base-delay=30m", "--jitter=none")
+	id, _, _ := strings.Cut(run("send", handler.URL(), "--data={}", "--base-delay=1m", "--jitter=none"), " ")
 	await("retrying", "deliveries", "list")
+	run("deliveries", "change", id, "--delay=30m") // as after several failures
 	await("1 delivery is still retrying. To retry now, run `harepost deliveries run --status retrying`", "dead-letters", "replay")
 	run("send", handler.URL(), "--data={}", "--max-attempts=1", "--wait")
 	if out := await("Same cause: The account dev has 1 dead letter.", "status"); strings.Count(out, "warning ") != 1 {

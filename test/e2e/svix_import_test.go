@@ -70,7 +70,7 @@ func TestSvixImportCopiesAnotherServer(t *testing.T) {
 	source.run(exitOK, "endpoints", "create", "shop", l.url, "--uid", "old", "--disabled")
 	source.run(exitOK, "event-types", "delete", "paid")
 	r := newImportRun(t, s.URL+"/api/v1/", windowsFile(t, s.devKey()+"\n"))
-	notCopied := regexp.MustCompile(`"updatedAt".*|,\s*"oldKeyExpiresAt".*`) // no API shows a replaced secret
+	notCopied := regexp.MustCompile(`"updatedAt".*|,\s*"oldKeyExpiresAt".*|\s*"approved": true,`) // no API shows a replaced secret, and --trust-urls approves
 	compare := func() {
 		t.Helper()
 		for _, command := range []string{"event-types get paid", "apps list --json", "endpoints list shop --json", "endpoints secret shop erp", "endpoints headers shop erp"} {

@@ -67,18 +67,18 @@ func (h *Handlers) CreateAccount(c *web.Call) error {
 		return err
 	}
 	a := &created.Account
-	h.warnOfSharedName(c, a, w)
+	h.warnOfSharedName(c, a, w, "if this one is a mistake, run `harepost accounts delete "+a.ID.String()+"`")
 	return writeSecret(c, fasthttp.StatusCreated, newAccountJSON{a.ID.String(), a.Name, created.APIKey, created.SigningSecret, a.Trusted, a.CreatedAt}, w)
 }
 
 // warnOfSharedName warns if another account has a's name. Only the operator may learn that.
-func (h *Handlers) warnOfSharedName(c *web.Call, a *engine.Account, w *jsondec.Warnings) {
+func (h *Handlers) warnOfSharedName(c *web.Call, a *engine.Account, w *jsondec.Warnings, remedy string) {
 	if c.Caller.Kind != web.AdminToken {
 		return
 	}
 	all, _, _ := h.Engine.ListAccounts(h.Context, 0, math.MaxInt) // the change is stored either way
 	if i := slices.IndexFunc(all, func(other engine.Account) bool { return other.Name == a.Name && other.ID != a.ID }); i >= 0 {
-		w.Warn(fmt.Sprintf("the account %s has the name %q too, so commands need an id for either: rename one, or delete the one that you do not need", all[i].ID, a.Name))
+		w.Warn(fmt.Sprintf("the account %s has the name %q too, so commands need an id for either: %s", all[i].ID, a.Name, remedy))
 	}
 }
 
@@ -152,7 +152,7 @@ func (h *Handlers) ChangeAccount(c *web.Call) error {
 		return err
 	}
 	if change.Name != nil {
-		h.warnOfSharedName(c, &a, w)
+		h.warnOfSharedName(c, &a, w, "choose another name")
 	}
 	return jsonenc.RespondLine(c.HTTP, fasthttp.StatusOK, showAccount(&a), w)
 }

@@ -94,6 +94,7 @@ type endpoint struct {
 	Features []string               `json:"features"` // the settings in effect
 	Health   *client.EndpointHealth `json:"health"`   // only with with_health
 
+	Approved      bool `json:"approved"`
 	NeedsApproval bool `json:"needsApproval"` // the server restricts all endpoints
 }
 
@@ -107,6 +108,8 @@ var endpointView = view.View[endpoint]{
 		status, reach := terminal.Painted(endpointStatus(e), p.Status), ""
 		if e.isRestricted() {
 			reach = "restricted"
+		} else if e.Approved {
+			reach = "approved"
 		}
 		return []terminal.Cell{cell(e.ID), cell(e.UID), status, healthCell(p, e.Health), cell(reach), cell(filterText(e.EventTypes)), cell(targetText(e.URL))}
 	},
@@ -135,6 +138,8 @@ func printEndpoint(sh *terminal.Shell, e endpoint) {
 	printHealth(sh, e.Health)
 	if e.isRestricted() {
 		terminal.PrintField(sh, "restricted", "to public addresses; lift it with `endpoints update --target URL --trust-target`")
+	} else if e.Approved {
+		terminal.PrintField(sh, "approved", "this URL may have an address in the server's --egress-allow")
 	}
 	terminal.PrintField(sh, "uid", e.UID)
 	terminal.PrintField(sh, "description", e.Description)

@@ -155,7 +155,8 @@ func (im *importer) writeEndpoint(ctx context.Context, s Subject, e *endpoint, p
 	}
 	request := *e
 	request.TrustURL, request.Features = im.TrustURLs || im.keepsRestriction && !e.Restricted, nil
-	if request.Approved = nil; im.keepsRestriction {
+	request.Approved = nil // with TrustURLs, the user approves every URL
+	if im.keepsRestriction {
 		request.Approved = cmp.Or(e.Approved, new(false))
 	}
 	if e.hasHiddenKey() {

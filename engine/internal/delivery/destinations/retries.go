@@ -46,7 +46,8 @@ func (r *Reporter) ReportRetries(s *condition.Survey) (failure error) {
 			continue
 		}
 		retries, hasMore, err := r.readRetries(s, l, failing[l].URLs)
-		if failure = cmp.Or(failure, err); len(retries) == 0 {
+		failure = cmp.Or(failure, err)
+		if len(retries) == 0 {
 			continue
 		}
 		subject, text := r.subject(l.Account, name)

@@ -86,7 +86,8 @@ var (
 // plainText returns a sentence as one line that a chat shows as it is. Of each URL it keeps only the host.
 func plainText(sentence string) string {
 	runes := []rune(schemes.ReplaceAllString(weburl.WithoutPaths(sentence), ""))
-	if half := maxSentenceRunes / 2; len(runes) > maxSentenceRunes { // a long name stands before what is wrong
+	if len(runes) > maxSentenceRunes { // a long name stands before what is wrong
+		const half = maxSentenceRunes / 2
 		runes = append(append(runes[:half], '…'), runes[len(runes)-half:]...)
 	}
 	for i, r := range runes {

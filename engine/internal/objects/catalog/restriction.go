@@ -7,8 +7,8 @@ import (
 	"github.com/harepost/harepost/engine/internal/stored/record"
 )
 
-// LacksApproval reports whether ep is a customer's, and yet counts as the company's although nobody has
-// approved its URL. The company's backend may have passed that URL on from the customer.
+// LacksApproval reports whether ep belongs to a customer, and is neither restricted nor approved. The
+// company's backend may have passed its URL on from the customer.
 func (v *View) LacksApproval(ep *fanout.Endpoint) bool {
 	return v.IsCustomer() && !ep.Polling && !ep.ByCustomer && !ep.Approved && !ep.Trusted
 }
