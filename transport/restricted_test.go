@@ -20,7 +20,9 @@ func checkRestricted(t *testing.T, res *Result) {
 	if res.Outcome != Failed || res.Code != CodeAddressBlocked || res.Connected || res.RemoteIP.IsValid() {
 		t.Fatalf("a restricted request was not blocked: %+v", res)
 	}
-	if text := res.Blocked.Reason(); !strings.Contains(text, "--portal-egress-allow") || strings.Contains(text, "--egress-allow") {
+	text := res.Blocked.Reason()
+	isKnown := res.Blocked.Address.IsValid() || res.Blocked.Host == "localhost" // only then can one address be opened
+	if !strings.Contains(text, "--trust-target") || strings.Contains(text, "--portal-egress-allow") != isKnown || strings.Contains(text, "--egress-allow") {
 		t.Errorf("%q names the wrong flag", text)
 	}
 	if strings.Contains(res.Detail, "--") {
