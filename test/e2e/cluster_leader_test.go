@@ -185,6 +185,8 @@ func TestLeaderChangeKeepsOrderAndJob(t *testing.T) {
 			return n == 0, fmt.Sprint(n)
 		})
 	}
+	// A job is done when it has queued its last replay, which is before that replay's attempt.
+	until(t, "all replays have ended", func() (bool, string) { return nothingPending(c.leader(), c.key) })
 	replays, extra := 0, 0
 	dead.mu.Lock()
 	for id, attempts := range dead.attempts {
