@@ -163,6 +163,26 @@ func TestOnlyCostlyResultIsReusedAndOnlyInItsTerm(t *testing.T) {
 	})
 }
 
+func TestWantedKindRepeatsOnlyTheOperatorsCostlyReporters(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b, calls := newBoard(new(uint64(1))), make(map[Reach]int)
+		for _, reach := range []Reach{Server, Accounts, Apps} {
+			b.Register(fmt.Sprint(reach), reach, func(s *Survey) error {
+				calls[reach]++
+				s.Examined(maxFresh + 1)
+				time.Sleep(time.Second)
+				return nil
+			})
+		}
+		b.List(Scope{Operator: true, Account: 7})
+		b.List(Scope{Account: 7, Wanted: EndpointsUnrestricted})
+		b.List(Scope{Operator: true, Account: 7, Wanted: EndpointsUnrestricted})
+		if calls[Server] != 2 || calls[Accounts] != 1 || calls[Apps] != 1 {
+			t.Errorf("calls by reach: %v", calls)
+		}
+	})
+}
+
 func TestStartWithoutStoredTimeIsKeptWhileTheConditionLasts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b, start := newBoard(new(uint64(1))), time.Now()

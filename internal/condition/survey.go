@@ -45,7 +45,7 @@ type Reporter func(*Survey) error
 type Survey struct {
 	Account uint64     // the only account to examine, or 0 for all
 	Apps    [][20]byte // if set, the only applications of Account to examine
-	Wanted  *Kind      // see Scope; a reporter may then do work that is too costly for every list
+	Wanted  *Kind      // see Scope; a reporter with the reach Server may then do work that is too costly for every list
 	Now     time.Time
 
 	groups   map[group][]Condition
