@@ -139,6 +139,23 @@ test("the overview shows a busy day, a full disk and a lagging node", async (t) 
   await checkView(page, "console-overview-cluster");
 });
 
+test("the operator is warned of a second account with the same name", async (t) => {
+  const own = await startServer();
+  const first = await own.api("POST", "/v1/accounts", { name: "Initech" });
+  await own.api("POST", "/v1/accounts", { name: "Hooli" });
+  const page = await openConsole(t, own, own.adminToken, "/accounts");
+  await button(page, "Edit Hooli").click();
+  await field(page, "Name").fill("Initech");
+  await button(page, "Save").click();
+  await see(page, `The account is saved. The server warns: the account ${first.account_id} has the name "Initech" too`);
+
+  await button(page, "Create account").click();
+  await field(page, "Name").fill("Initech");
+  await button(page, "Create").click();
+  await takeSecret(page, "API key of Initech");
+  await see(page, "The account is created. The server warns:");
+});
+
 test("the operator creates, edits and deletes an account, and manages its keys", async (t) => {
   const page = await openConsole(t, server, server.adminToken, "/accounts");
   await button(page, "Create account").click();

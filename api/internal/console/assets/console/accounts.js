@@ -11,6 +11,7 @@ import { time } from "../shared/time.js";
 import { badge, button, empty, pageHeader, toast } from "../shared/widgets.js";
 import { pager } from "./listing.js";
 import { nextStep } from "./next-step.js";
+import { toastSaved } from "./send-fields.js";
 import { href, loadAccounts, may, serverAPI, unknownToLeader } from "./session.js";
 import { keysCard, operatorTokens, showNewKey } from "./settings/keys.js";
 
@@ -80,6 +81,7 @@ async function create() {
     await formDialog({ title: "Create an account", submit: "Create", onSubmit }, nameField());
   if (!account) return;
   await showNewKey(`API key of ${account.name}`, account.api_key);
+  toastSaved("The account is created.", account);
   await loadAccounts();
   await reload();
 }
@@ -113,7 +115,7 @@ async function edit(account) {
       hint: "Sends and replays are refused, and pending deliveries wait.",
     }));
   if (!saved) return;
-  toast("The account is saved.");
+  toastSaved("The account is saved.", saved);
   await loadAccounts();
   await reload();
 }
