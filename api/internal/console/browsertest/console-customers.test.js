@@ -128,6 +128,20 @@ test("the operator approves the URL that it was shown, and restricts it again", 
   await button(page, "Approve URL").waitFor();
 });
 
+test("with --restrict-endpoints, the console approves an endpoint that an API key has created", async (t) => {
+  const strict = await startServer("--restrict-endpoints");
+  const account = await createAccount(strict);
+  await account.api("POST", "/api/v1/app", { name: "Acme", uid: "acme" });
+  const { id } = await account.api("POST", "/api/v1/app/acme/endpoint", { url: `${receiver.url}/internal` });
+  const page = await openConsole(t, strict, account.key, `/apps/acme/endpoints/${id}/settings`);
+  await see(page, "Restricted, because its URL is not approved.");
+  await button(page, "Approve URL").click();
+  await confirm(page, "Approve");
+  await see(page, "Not restricted.");
+  const { approved, needsApproval } = await account.api("GET", `/api/v1/app/acme/endpoint/${id}`);
+  assert.deepEqual([approved, needsApproval], [true, undefined]);
+});
+
 test("an event type is changed, archived and restored", async (t) => {
   const account = await createAccount(server);
   const schema = '{"type":"object","examples":[{"id":9007199254740993}]}';

@@ -84,7 +84,7 @@ func TestNoticeNamesTheRiskAndListsWhatTheSettingWouldBlock(t *testing.T) {
 
 	literal, named := app.NewEndpoint("http://127.0.0.1:8000/a"), app.NewEndpoint("http://orders.example:8000/b")
 	s.restart() // the name is no longer cached
-	org.Admin().Read(detailed).Count(3).Mentions("would block 2 endpoints").Mentions(literal.ID).Mentions(named.ID)
+	org.Admin().Read(detailed).Count(3).Mentions("would block 2 endpoints").Mentions(literal.ID).Mentions(named.ID + " --target URL --trust-target")
 	org.Root().Read(detailed).Count(0)
 
 	s.restart(restrictAll)

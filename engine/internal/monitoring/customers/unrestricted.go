@@ -11,6 +11,7 @@ import (
 
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/engine/internal/objects/catalog"
 	"github.com/harepost/harepost/engine/internal/stored/record"
 	"github.com/harepost/harepost/internal/condition"
 	"github.com/harepost/harepost/internal/phrase"
@@ -22,8 +23,8 @@ const (
 )
 
 // UnrestrictedReporter returns the condition.Reporter for a server whose endpoints can reach private ranges.
-// Only for a caller who asks for its kind does it resolve the endpoints' hosts, and list those that
-// --restrict-endpoints would block.
+// If the caller asks for this kind, it also lists the endpoints that --restrict-endpoints would block.
+// That needs a DNS lookup for each, which is too slow for every list.
 func (s *Service) UnrestrictedReporter(ranges string) condition.Reporter {
 	return func(sv *condition.Survey) error {
 		hasEndpoints := false
@@ -62,47 +63,56 @@ func (s *Service) previewRestriction(sv *condition.Survey) (summary string, err 
 		adding             sync.Mutex
 		blocked, unchecked atomic.Int64
 	)
-	err = s.eachAccount(account.ID(sv.Account), func(a account.ID) (first error) {
-		err := s.catalog.EachEndpoint(a, func(record.EndpointSummary) bool { return true }, func(listed *fanout.Endpoint) {
-			view, err := s.catalog.ViewByID(a, listed.App)
-			if err != nil {
-				if !errors.Is(err, fanout.ErrNotFound) {
-					first = cmp.Or(first, err)
-				}
-				return
+	check := func(a account.ID, view *catalog.View, ep *fanout.Endpoint) {
+		slots <- struct{}{}
+		checks.Go(func() {
+			defer func() { <-slots }()
+			if s.needsPrivateAddress(ctx, ep) {
+				blocked.Add(1)
+				adding.Lock()
+				defer adding.Unlock()
+				s.reportWouldBeBlocked(sv, a, view, ep)
+			} else if ctx.Err() != nil {
+				unchecked.Add(1)
 			}
-			ep := view.Endpoint(listed.ID) // it has the token URL, which is stored encrypted
-			if ep == nil || !view.LacksApproval(ep) {
-				return
-			}
-			slots <- struct{}{}
-			checks.Go(func() {
-				defer func() { <-slots }()
-				if s.needsPrivateAddress(ctx, ep) {
-					blocked.Add(1)
-					adding.Lock()
-					defer adding.Unlock()
-					r := s.newEndpointReport(sv, a, view, ep)
-					r.subject.IsCustomer = false // the decision is the company's
-					sv.Add(condition.Condition{
-						Kind: condition.EndpointsUnrestricted, Subject: r.subject, Since: ep.CreatedAt,
-						Cause:   r.name + " would be blocked by --restrict-endpoints.",
-						Advice:  "If you trust the URL, approve it: `harepost endpoints update APP ENDPOINT --target URL --trust-target`.",
-						Command: r.command("endpoints get --account-id " + a.String()),
-					})
-				} else if ctx.Err() != nil {
-					unchecked.Add(1)
-				}
-			})
 		})
-		return cmp.Or(err, first)
-	})
+	}
+	err = s.eachAccount(account.ID(sv.Account), func(a account.ID) error { return s.eachUnapproved(a, check) })
 	checks.Wait()
 	summary = fmt.Sprintf("--restrict-endpoints would block %s.", phrase.Plural(blocked.Load(), "endpoint", "endpoints"))
 	if n := unchecked.Load(); n > 0 {
 		summary += fmt.Sprintf(" Up to %d more were not resolved in time: ask again.", n)
 	}
 	return summary, err
+}
+
+// eachUnapproved visits the endpoints of an account that the setting would restrict.
+func (s *Service) eachUnapproved(a account.ID, visit func(account.ID, *catalog.View, *fanout.Endpoint)) (failure error) {
+	err := s.catalog.EachEndpoint(a, func(record.EndpointSummary) bool { return true }, func(listed *fanout.Endpoint) {
+		view, err := s.catalog.ViewByID(a, listed.App)
+		if err != nil {
+			if !errors.Is(err, fanout.ErrNotFound) {
+				failure = cmp.Or(failure, err)
+			}
+			return
+		}
+		ep := view.Endpoint(listed.ID) // it has the token URL, which is stored encrypted
+		if ep != nil && view.LacksApproval(ep) {
+			visit(a, view, ep)
+		}
+	})
+	return cmp.Or(err, failure)
+}
+
+func (s *Service) reportWouldBeBlocked(sv *condition.Survey, a account.ID, view *catalog.View, ep *fanout.Endpoint) {
+	r, inAccount := s.newEndpointReport(sv, a, view, ep), " --account-id "+a.String()
+	r.subject.IsCustomer = false // the decision is the company's
+	sv.Add(condition.Condition{
+		Kind: condition.EndpointsUnrestricted, Subject: r.subject, Since: ep.CreatedAt,
+		Cause:   r.name + " would be blocked by --restrict-endpoints.",
+		Advice:  "If you trust the URL, approve it: `" + r.command("endpoints update"+inAccount) + " --target URL --trust-target`.",
+		Command: r.command("endpoints get" + inAccount),
+	})
 }
 
 // needsPrivateAddress reports whether only a request that is not restricted can reach ep, or its token URL.

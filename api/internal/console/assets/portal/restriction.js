@@ -75,7 +75,7 @@ export function restrictionWarning({ restricted, needsApproval }, change) {
  * @param {Endpoint} endpoint
  */
 export function restrictionCard(endpoint) {
-  const reason = endpoint.needsApproval ? "as every URL is that nobody has approved" : "as every URL from a customer is";
+  const reason = endpoint.needsApproval ? "because its URL is not approved" : "as every URL from a customer is";
   const [description, label, action] = endpoint.restricted || endpoint.needsApproval
     ? [`Restricted, ${reason}. It reaches only public addresses, and those in --portal-egress-allow.`, "Approve URL", approve]
     : ["Not restricted. It also reaches the private addresses in --egress-allow.", "Restrict", restrict];
