@@ -45,13 +45,13 @@ func (r *Reporter) ReportRetries(s *condition.Survey) (failure error) {
 		if failing[l].Whole.First != 0 || r.stats.IsSuspect(stats.Subject{Account: l.Account, ID: endpoint}) || r.isStopped(l) {
 			continue
 		}
+		subject, text := r.subject(l.Account, name)
+		if subject.IsCustomer {
+			continue
+		}
 		retries, hasMore, err := r.readRetries(s, l, failing[l].URLs)
 		failure = cmp.Or(failure, err)
 		if len(retries) == 0 {
-			continue
-		}
-		subject, text := r.subject(l.Account, name)
-		if subject.IsCustomer {
 			continue
 		}
 		count := phrase.Plural(len(retries), "delivery waits", "deliveries wait")
