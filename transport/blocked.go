@@ -67,11 +67,11 @@ func (e *BlockedError) Reason() string {
 		problem = strconv.Quote(e.Host) + " is a private name: "
 	}
 
-	allow := o.adviseRange("egress-allow", o.EgressAllow, privateIPv4[0]) + " (or another range, if that lacks its address)"
-	mayReach := len(o.EgressAllow) > 0
+	needed, doubt, mayReach := privateIPv4[0], " (or another range, if that lacks its address)", len(o.EgressAllow) > 0
 	if address.IsValid() {
-		allow, mayReach = o.adviseRange("egress-allow", o.EgressAllow, allowanceFor(address)), unrestricted.allowed(address, e.port)
+		needed, doubt, mayReach = allowanceFor(address), "", unrestricted.allowed(address, e.port)
 	}
+	allow := o.adviseRange("egress-allow", o.EgressAllow, needed) + doubt
 	if !e.Restricted {
 		return problem + allow
 	}

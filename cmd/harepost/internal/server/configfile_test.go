@@ -146,4 +146,10 @@ func TestAdviceNamesWhereASettingIsSet(t *testing.T) {
 	want("`egress-allow = A,B` in "+with, "--config", with)
 	want("`egress-allow = A,B` in "+without, "--config", without)
 	want("--egress-allow A,B", "--config", with, "--egress-allow", "10.0.0.0/8")
+
+	// ParseFlags ignores the environment.
+	c := Cmd{Config: without, setIn: map[string]settingSource{"egress-allow": inEnvironment}}
+	if got := c.adviseSetting("egress-allow", "A,B"); !strings.Contains(got, "HAREPOST_EGRESS_ALLOW=A,B") {
+		t.Errorf("for a variable: %q", got)
+	}
 }

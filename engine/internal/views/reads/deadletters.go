@@ -213,8 +213,11 @@ func (d *DeadLetters) countPage(s *condition.Survey, a account.ID, after deliver
 		page, err = st.List(a, &delivery.Filter{Dead: true}, after, deadPerPage)
 		// A resend of release 0.2.0 is a delivery of its own, and leaves the failed one as it is.
 		page.Deliveries = slices.DeleteFunc(page.Deliveries, func(dead delivery.Delivery) bool {
-			if isTest(a, &dead) || dead.Message.ID.IsZero() {
-				return isTest(a, &dead)
+			if isTest(a, &dead) {
+				return true
+			}
+			if dead.Message.ID.IsZero() {
+				return false
 			}
 			arrived, failure := st.History().Arrived(a, dead.Message.ID, dead.Message.Endpoint)
 			err = cmp.Or(err, failure)
