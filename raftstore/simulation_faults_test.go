@@ -374,10 +374,8 @@ func (m *nemesis) heal() {
 		}
 		n.ensureUp()
 	}
-	for _, l := range w.net.links {
-		if l.cuts != 0 || l.loss > 1e-9 {
-			w.fail("a link is still faulty: %+v", *l)
-		}
+	for _, l := range w.net.faultyLinks() {
+		w.fail("a link is still faulty: %+v", l)
 	}
 	for _, n := range w.nodes {
 		if n.left.Load() && !m.rejoin(n) {

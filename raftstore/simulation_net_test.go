@@ -57,6 +57,18 @@ func (n *simNet) change(from, to raft.ServerAddress, do func(*simLink)) {
 	do(n.link(from, to))
 }
 
+// faultyLinks returns copies of the links that are cut or lose messages.
+func (n *simNet) faultyLinks() (faulty []simLink) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	for _, l := range n.links {
+		if l.cuts != 0 || l.loss > 1e-9 {
+			faulty = append(faulty, *l)
+		}
+	}
+	return faulty
+}
+
 func (n *simNet) at(a raft.ServerAddress) *simTransport {
 	n.mu.Lock()
 	defer n.mu.Unlock()
