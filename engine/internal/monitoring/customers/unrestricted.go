@@ -3,7 +3,6 @@ package customers
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"sync"
 	"sync/atomic"
@@ -89,11 +88,9 @@ func (s *Service) previewRestriction(sv *condition.Survey) (summary string, err 
 // eachUnapproved visits the endpoints of an account that the setting would restrict.
 func (s *Service) eachUnapproved(a account.ID, visit func(account.ID, *catalog.View, *fanout.Endpoint)) (failure error) {
 	err := s.catalog.EachEndpoint(a, func(record.EndpointSummary) bool { return true }, func(listed *fanout.Endpoint) {
-		view, err := s.catalog.ViewByID(a, listed.App)
-		if err != nil {
-			if !errors.Is(err, fanout.ErrNotFound) {
-				failure = cmp.Or(failure, err)
-			}
+		_, view, err := s.findApp(a, listed.App)
+		failure = cmp.Or(failure, err)
+		if view == nil {
 			return
 		}
 		ep := view.Endpoint(listed.ID) // it has the token URL, which is stored encrypted
