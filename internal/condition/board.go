@@ -200,8 +200,8 @@ func (b *Board) list(scope Scope, term uint64, seen map[string]time.Time) List {
 // survey calls a reporter, unless its last result was costly. The caller must not change the result.
 func (b *Board) survey(r registered, scope *Scope, term uint64) *Survey {
 	key, began := costlyKey{r.name, scope.Account}, time.Now()
-	hasMoreToTell := scope.Wanted != nil && r.reach == Server // so only the operator can demand costly work
-	mayReuse := len(scope.Apps) == 0 && !hasMoreToTell
+	wantsDetails := scope.Wanted != nil && r.reach == Server // so only the operator can demand costly work
+	mayReuse := len(scope.Apps) == 0 && !wantsDetails
 	b.mu.Lock()
 	if last := b.costly[key]; mayReuse && last != nil && last.term == term {
 		if began.Before(last.until) {

@@ -120,7 +120,7 @@ var (
 	TwoServersActive = declare(Kind{"two_servers_active", Error, OperatorOnly, false, "backup", "Two servers deliver",
 		"Stop the server that should not deliver; this error ends within two minutes. Delete its backup timeline once you need nothing that it has accepted. If both should deliver, give one another --backup-to."})
 	BackupsVanished = declare(Kind{"backups_vanished", Warning, OperatorOnly, false, "backup", "Backups vanished",
-		"Find what has deleted the file, such as a lifecycle rule. If the target is a disk that is no longer mounted, new backups may fill the server's own disk: delete those, and mount the target again. This warning ends after 24 hours."})
+		"Check whether a lifecycle rule or a script has deleted the file. If the target's disk is not mounted, new backups may fill the server's own disk: delete those backups, and mount the target again. This warning ends after 24 hours."})
 	LineageSplit = declare(Kind{"backup_lineage_split", Warning, OperatorOnly, false, "backup", "Two servers, one history",
 		"Find the other server, and stop it unless both should deliver. Delete the former backup timeline when no restore needs it."})
 	LineageOutlived = declare(Kind{"backup_lineage_outlived", Warning, OperatorOnly, false, "backup", "Old backups stay",
