@@ -2,6 +2,7 @@ package engine
 
 import (
 	"fmt"
+	"log/slog"
 	"slices"
 	"strings"
 	"testing"
@@ -119,15 +120,37 @@ func TestFailingEndpointIsAConditionOnceItsLastSuccessIsAMinuteOld(t *testing.T)
 
 func TestDeadEndpointKeepsFailingWhenItsHistoryIsDropped(t *testing.T) {
 	t.Parallel()
-	box, s := newPostbox(t, 500), newShop(t, func(o *Options) { o.FanOut.RetainMessages = time.Hour }, 10*time.Hour)
+	var log lockedBuffer
+	box := newPostbox(t, 500)
+	s := newShop(t, func(o *Options) {
+		o.FanOut.RetainMessages, o.Logger = time.Hour, slog.New(slog.NewJSONHandler(&log, nil))
+		o.Events.FailingAfter = []time.Duration{4 * time.Hour}
+	}, 5*time.Minute, 10*time.Hour)
 	ep := s.addEndpoint(fanout.Endpoint{Target: box.target})
-	s.attemptOnce(box, ep, 500)
-	s.awaitHealth(ep, customer.Failing, 1)
+	msg, _ := s.attemptOnce(box, ep, 500)
+	s.skip(10 * time.Minute)
+	s.awaitAttempts(msg, ep, 2)
+	since := s.awaitHealth(ep, customer.Failing, 1).FailingSince
+	wantFailing := func() {
+		t.Helper()
+		if h := s.awaitHealth(ep, customer.Failing, 1); h.Cause != nil || h.FailingSince.Sub(since).Abs() > time.Second {
+			t.Errorf("the health is %+v, want no cause and failures since %s", h, since)
+		}
+		if c := s.awaitOnly(fanout.EndpointPrefix.Format(ep), condition.EndpointFailing); !strings.Contains(c.Cause, "no longer stored") {
+			t.Errorf("the condition is %+v", c)
+		}
+	}
+
 	s.skip(3 * time.Hour)
 	s.check(s.e.retention.DropExpired(t.Context(), s.e.state()))
-	if c := s.awaitOnly(fanout.EndpointPrefix.Format(ep), condition.EndpointFailing); !strings.Contains(c.Cause, "no longer stored") {
-		t.Errorf("the condition is %+v", c)
-	}
+	wantFailing()
+
+	s.skip(2 * time.Hour)
+	s.e.events.Poll(t.Context(), s.clock.now())
+	must.Equal(t, "events about the failure", log.count(`"type":"destination.failing","event"`), 1)
+
+	s.restart()
+	wantFailing()
 }
 
 func TestAccountIsWarnedBeforeItsQueuesRunOut(t *testing.T) {

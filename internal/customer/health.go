@@ -19,7 +19,10 @@ type Health struct {
 	State        State
 	FailingSince time.Time // the first failure after the last success; zero unless it is Failing
 	LastSuccess  time.Time // zero if there was none in the last 28 days
-	Cause        *Cause    // nil unless the last request has failed, or Blocked is set
+
+	// Cause is the last request if it has failed, and is always set with Blocked. It is nil even for a
+	// Failing endpoint once retention has dropped that request.
+	Cause *Cause
 
 	// Blocked means that the message of Cause has failed for good, and later ones wait for it. That
 	// is a failure since BlockedSince, whatever has succeeded meanwhile, and also during a pause.

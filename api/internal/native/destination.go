@@ -346,9 +346,11 @@ func destinationsFor(c *web.Call) func(*engine.Destination) destinationJSON {
 // from before the last start, which the scheduler does not.
 func addReport(v *destinationJSON, r *customer.Report) {
 	v.Customer, v.EndpointState = showCustomer(&r.Customer), r.Health.State
-	cause := r.Health.Cause
-	if r.Health.State == customer.Failing {
-		v.FailingSince = &r.Health.FailingSince
+	if r.Health.State != customer.Failing {
+		return
+	}
+	v.FailingSince = &r.Health.FailingSince
+	if cause := r.Health.Cause; cause != nil {
 		last := lastErrorJSON{Code: cause.Code, HTTPStatus: jsonenc.OrNull(cause.HTTPStatus), At: cause.At}
 		if cause.HTTPStatus == 0 {
 			last.Detail = cause.Text

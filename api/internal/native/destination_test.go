@@ -3,8 +3,10 @@ package native
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/internal/customer"
 )
 
 func TestParseDestination(t *testing.T) {
@@ -31,5 +33,14 @@ func TestParseDestination(t *testing.T) {
 		} else if !strings.Contains(err.Error(), "invalid host") {
 			t.Errorf("%q: %v does not name the field", text, err)
 		}
+	}
+}
+
+func TestFailingEndpointWithoutStoredAttemptsHasNoLastError(t *testing.T) {
+	since := time.Unix(1e9, 0)
+	var v destinationJSON
+	addReport(&v, &customer.Report{Health: customer.Health{State: customer.Failing, FailingSince: since}})
+	if v.EndpointState != customer.Failing || v.FailingSince == nil || !v.FailingSince.Equal(since) || v.LastError != nil {
+		t.Errorf("the destination is %+v", v)
 	}
 }

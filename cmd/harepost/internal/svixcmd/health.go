@@ -14,7 +14,7 @@ func healthCell(p terminal.Painter, h *client.EndpointHealth) terminal.Cell {
 	if h == nil || h.State == "disabled" {
 		return cell("")
 	}
-	if h.FailingSince != nil && h.Cause != nil {
+	if h.FailingSince != nil {
 		return terminal.Painted(healthText(h), p.Red)
 	}
 	return terminal.Painted(healthText(h), p.Status)
@@ -26,8 +26,11 @@ func healthText(h *client.EndpointHealth) string {
 		return ""
 	}
 	text := h.State
-	if h.FailingSince != nil && h.Cause != nil {
-		text += " for " + terminal.ShortDuration(time.Since(*h.FailingSince)) + ", " + terminal.CauseText(h.Cause.Code, h.Cause.HTTPStatus)
+	if h.FailingSince != nil {
+		text += " for " + terminal.ShortDuration(time.Since(*h.FailingSince))
+		if h.Cause != nil {
+			text += ", " + terminal.CauseText(h.Cause.Code, h.Cause.HTTPStatus)
+		}
 	}
 	if h.Waiting > 0 {
 		text += ", " + terminal.CountText(h.Waiting) + " waiting"

@@ -9,6 +9,7 @@ import (
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/stored/inorder"
+	"github.com/harepost/harepost/engine/internal/views/stats"
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/internal/customer"
 )
@@ -87,9 +88,7 @@ func (s *Service) presentHealth(a account.ID, ep *fanout.Endpoint) (h customer.H
 	if h.Blocked = blocked != nil; h.Blocked {
 		h.Cause, h.BlockedSince = blocked.cause, blocked.since
 	}
-	// Retention may have dropped all attempts of an endpoint that is still dead.
-	runStart, lastFailure := s.stats.FailingSince(a, ep.ID, now)
-	isDropped := lastFailure.Before(now) && lastFailure.Before(storedFrom.Time()) && (now.Sub(lastFailure) < day || h.Waiting > 0)
+	droppedSince := s.droppedFailures(a, ep, storedFrom.Time(), h.Waiting, now)
 	switch isRecent := now.Sub(lastRequest) < day; {
 	case ep.Disabled:
 		h.State, h.DisabledByServer = customer.Disabled, ep.DisabledReason != ""
@@ -102,14 +101,28 @@ func (s *Service) presentHealth(a account.ID, ep *fanout.Endpoint) (h customer.H
 		if stored := ep.FailingSince; streak.LastSuccess.IsZero() && !stored.IsZero() && stored.Before(now.Add(-lookBack)) {
 			h.FailingSince = stored
 		}
-	case isDropped:
-		h.State, h.FailingSince = customer.Failing, runStart
+	case !droppedSince.IsZero():
+		h.State, h.FailingSince = customer.Failing, droppedSince
 	case isRecent:
 		h.State = customer.Healthy
 	default:
 		h.State = customer.Idle
 	}
 	return h, nil
+}
+
+// droppedFailures returns when an endpoint began to fail, if it is still dead and all its failures lie
+// before storedFrom, so that retention may have dropped them. Otherwise it returns the zero time.
+func (s *Service) droppedFailures(a account.ID, ep *fanout.Endpoint, storedFrom time.Time, waiting int64, now time.Time) time.Time {
+	first, last := s.stats.FailingSince(a, ep.ID, now)
+	if last.Before(now) && last.Before(storedFrom) && (now.Sub(last) < day || waiting > 0) {
+		return first
+	}
+	// After a restart the statistics know only that the last attempt has failed, and not when.
+	if ep.FailingSince.Before(storedFrom) && s.stats.IsSuspect(stats.Subject{Account: a, ID: ep.ID}) {
+		return ep.FailingSince
+	}
+	return time.Time{}
 }
 
 func laneOf(a account.ID, endpoint fanout.ID) state.Lane {

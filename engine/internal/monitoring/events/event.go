@@ -97,7 +97,9 @@ func (ev *event) describe(r *customer.Report) {
 	if h := &r.Health; ev.FailingSince != nil && h.State == customer.Failing {
 		// The scheduler knows only the failures since this node became the leader.
 		ev.FailingSince, ev.FailingSeconds = &h.FailingSince, int64(ev.At.Sub(h.FailingSince).Seconds())
-		ev.Cause, ev.Detail = h.Cause.Code, h.Cause.Text
+		if h.Cause != nil {
+			ev.Cause, ev.Detail = h.Cause.Code, h.Cause.Text
+		}
 	}
 }
 
