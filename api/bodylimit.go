@@ -8,6 +8,7 @@ import (
 	"github.com/harepost/harepost/api/internal/conns"
 	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/api/internal/web"
+	"github.com/harepost/harepost/internal/panics"
 )
 
 const (
@@ -46,7 +47,7 @@ func (cs *connServer) limitBody(h *fasthttp.RequestHeader) fasthttp.RequestConfi
 	switch {
 	case err != nil:
 		if head.refusal = cs.env.Problem(err); head.refusal.Cause != nil {
-			cs.env.Log.Error("cannot check a request's credentials", web.ErrorAttrs(err)...)
+			cs.env.Log.Error("cannot check a request's credentials", panics.Attrs(err)...)
 		}
 	case limit.MaxBytes == 0:
 	case n > limit.MaxBytes:
@@ -74,7 +75,7 @@ func (s *Server) smallBody() web.BodyLimit {
 
 // bodyLimitOf asks the dialect of a request for the limit of its large body.
 func (cs *connServer) bodyLimitOf(h *fasthttp.RequestHeader) (limit web.BodyLimit, err error) {
-	defer web.Recover(&err)
+	defer panics.Recover(&err)
 	u := fasthttp.AcquireURI()
 	defer fasthttp.ReleaseURI(u)
 	if u.Parse(h.Host(), h.RequestURI()) != nil {

@@ -6,12 +6,12 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/valyala/fasthttp"
 
 	"github.com/harepost/harepost/internal/condition"
+	"github.com/harepost/harepost/internal/panics"
 	"github.com/harepost/harepost/internal/phrase"
 	"github.com/harepost/harepost/internal/private"
 )
@@ -48,7 +48,7 @@ func (s *Server) reportNodes(survey *condition.Survey) error {
 		newestRules = max(newestRules, m.ZoneRules)
 	}
 	found := make([][]condition.Condition, len(st.Members))
-	var asking sync.WaitGroup
+	var asking panics.Group
 	for i, m := range st.Members {
 		asking.Go(func() { found[i] = s.conditionsOfNode(&m, newestRules) })
 	}

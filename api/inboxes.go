@@ -4,13 +4,13 @@ import (
 	"context"
 	"fmt"
 	"net"
-	"sync"
 
 	"github.com/valyala/fasthttp"
 
 	"github.com/harepost/harepost/api/internal/conns"
 	"github.com/harepost/harepost/api/internal/receive"
 	"github.com/harepost/harepost/api/internal/web"
+	"github.com/harepost/harepost/internal/panics"
 )
 
 // ServeInboxes is like Serve for a listener that faces the internet. It serves only the URLs of inboxes,
@@ -45,7 +45,7 @@ func (s *Server) askJournals(request []byte) [][]byte {
 	responses := make([][]byte, len(members))
 	ctx, cancel := context.WithTimeout(s.env.Context, conditionsTimeout)
 	defer cancel()
-	var asking sync.WaitGroup
+	var asking panics.Group
 	for i, m := range members {
 		if m.ID == s.o.NodeID || m.Known && !m.Reachable {
 			continue

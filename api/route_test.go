@@ -229,6 +229,9 @@ func TestPanic(t *testing.T) {
 			t.Errorf("%q is not in the log: %s", want, s.log.String())
 		}
 	}
+	if list := s.do("GET", "/v1/conditions", adminToken, ""); !strings.Contains(list.body, `"internal_error"`) || strings.Contains(list.body, "secret") {
+		t.Errorf("the conditions are %s", list.body)
+	}
 }
 
 // /metrics has the API's metrics and those of Options.Metrics.

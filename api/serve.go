@@ -9,6 +9,8 @@ import (
 	"github.com/harepost/harepost/api/internal/conns"
 	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/api/internal/web"
+	"github.com/harepost/harepost/internal/panics"
+	"github.com/harepost/harepost/internal/private"
 )
 
 // headerRequestIDBytes is web.HeaderRequestID for SetCanonical, which skips normalization.
@@ -42,6 +44,7 @@ func (s *Server) serveCall(ctx *fasthttp.RequestCtx, forwarded bool) {
 	if err != nil {
 		p := c.Problem(err)
 		c.LogProblem(p)
+		private.Of(s.engine).Conditions.NotePanic("a request", err)
 		p.SetHeaders(ctx)
 		c.Dialect.WriteError(ctx, err, p)
 	}
@@ -83,7 +86,7 @@ func isProbe(r *web.Resource) bool { return r != nil && r.Flags&web.Probe != 0 }
 
 // dispatch checks a call and runs its handler. It converts a panic to an error.
 func (s *Server) dispatch(c *web.Call) (err error) {
-	defer web.Recover(&err)
+	defer panics.Recover(&err)
 	if c.Dialect.Begin != nil {
 		if done, err := c.Dialect.Begin(c); done {
 			return err

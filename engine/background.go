@@ -9,6 +9,9 @@ import (
 	"github.com/harepost/harepost/engine/internal/objects/catalog"
 	"github.com/harepost/harepost/engine/internal/runner"
 	"github.com/harepost/harepost/engine/internal/upkeep/retention"
+	"github.com/harepost/harepost/engine/state"
+	"github.com/harepost/harepost/internal/condition"
+	"github.com/harepost/harepost/internal/panics"
 )
 
 // addTasks gives the runner all background work of the engine.
@@ -29,7 +32,7 @@ func (e *Engine) addTasks() {
 	e.run.Add(slices.Concat(e.retention.Tasks(), e.trail.Tasks(), e.timecheck.Tasks())...)
 
 	// Metrics and statistics.
-	e.run.Add(
+	e.addObservers(
 		runner.Task{Name: "destination_scan", Every: destinations.MetricsInterval, Step: runner.Infallible(func() {
 			e.destinations.UpdateMetrics()
 			e.customers.UpdateMetrics()
@@ -40,4 +43,26 @@ func (e *Engine) addTasks() {
 		e.census.Task("failing_schedule_count", e.countFailingSchedules),
 		e.stats.Task(),
 	)
+}
+
+// addObservers adds tasks that only observe. A panic fails their step, and does not end the process.
+func (e *Engine) addObservers(tasks ...runner.Task) {
+	for _, t := range tasks {
+		e.run.Add(observing(e.conditions, t))
+	}
+}
+
+func observing(board *condition.Board, t runner.Task) runner.Task {
+	step, place := t.Step, "the background task "+t.Name
+	t.Step = func(ctx context.Context) (_ runner.Next, err error) {
+		defer func() { board.NotePanic(place, err) }()
+		defer panics.Recover(&err)
+		return step(ctx)
+	}
+	return t
+}
+
+// countEntries adds applied entries to the statistics. A panic there would recur in every replay of the log.
+func (e *Engine) countEntries(entries []state.Entry) {
+	e.conditions.Observe("the statistics", func() { e.stats.Count(entries) })
 }

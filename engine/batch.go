@@ -5,12 +5,12 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/limits/admission"
 	"github.com/harepost/harepost/engine/internal/meter"
+	"github.com/harepost/harepost/internal/panics"
 )
 
 // A SendResult is the outcome of one send of a batch.
@@ -184,8 +184,8 @@ func (b *batch) checkHosts(ctx context.Context, field string, targetOf func(*Sen
 			hosts[p] = append(hosts[p], i)
 		}
 	})
-	work := make(chan []int)
-	var checkers sync.WaitGroup
+	work := make(chan []int, len(hosts)) // so that a checker that panics blocks nothing
+	var checkers panics.Group
 	for range min(maxBatchLookups, len(hosts)) {
 		checkers.Go(func() {
 			for sends := range work {

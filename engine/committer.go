@@ -151,7 +151,7 @@ func (c *committer) apply(b *commit) error {
 	}
 	c.engine.feed.Applied(st.Applied())
 	c.engine.polls.Wake(b.entries)
-	c.engine.stats.Count(b.entries)
+	c.engine.countEntries(b.entries)
 	c.engine.timecheck.Witness(b.entries)
 	for i, k := range b.cookies {
 		c.followSettings(&b.entries[i])

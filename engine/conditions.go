@@ -22,6 +22,7 @@ func (e *Engine) newBoard() *condition.Board {
 	})
 	// The node.
 	b.Register("node", condition.Node, e.reportNode)
+	b.Register("panics", condition.Node, b.ReportPanics)
 	b.Register("scripts", condition.Node, e.attempts.Scripts.Pool.Report)
 	b.Register("lineage", condition.Portals, e.lineages.Report)
 

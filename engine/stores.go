@@ -101,7 +101,7 @@ func (e *Engine) replay(log Log) error {
 		if err := st.Apply(batch, nil); err != nil {
 			return err
 		}
-		e.stats.Count(batch)
+		e.countEntries(batch)
 		e.timecheck.Replayed(batch)
 		batch, size = batch[:0], 0
 		return nil

@@ -128,6 +128,7 @@ func (s *State) Jobs(a account.ID) []job.Job {
 // JobsWhere is like Jobs for the jobs that match. match must not change a job or use the state.
 func (s *State) JobsWhere(a account.ID, match func(*job.Job) bool) []job.Job {
 	s.jobs.mu.RLock()
+	defer s.jobs.mu.RUnlock()
 	var found []*job.Job
 	for _, j := range s.jobs.m[a] {
 		if match(j) {
@@ -139,7 +140,6 @@ func (s *State) JobsWhere(a account.ID, match func(*job.Job) bool) []job.Job {
 	for i, j := range found {
 		list[i] = s.jobs.view(j)
 	}
-	s.jobs.mu.RUnlock()
 	return list
 }
 
@@ -163,11 +163,11 @@ func (s *State) CountRunningJobs() int {
 // RunningJobs returns the running jobs of all accounts that are not queued, oldest first.
 func (s *State) RunningJobs() []job.Job {
 	s.jobs.mu.RLock()
+	defer s.jobs.mu.RUnlock()
 	var list []job.Job
 	for _, queue := range s.jobs.queues {
 		list = append(list, *queue[0])
 	}
-	s.jobs.mu.RUnlock()
 	slices.SortFunc(list, func(a, b job.Job) int { return compareJobs(&a, &b) })
 	return list
 }

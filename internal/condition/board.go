@@ -9,6 +9,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/harepost/harepost/internal/panics"
 )
 
 // A Reach says where a Reporter runs.
@@ -61,6 +63,7 @@ type Board struct {
 	reporters   []registered
 	costly      map[costlyKey]*costlyResult
 	failures    map[string]string    // the last logged error of each reporter
+	bugs        map[string]bug       // by place; see NotePanic
 	firstSeen   map[string]time.Time // by id, for the conditions that have no stored start
 	watched     List                 // of the last Watch
 	term        uint64               // of the last Watch
@@ -86,7 +89,7 @@ type costlyResult struct {
 
 // NewBoard returns a Board without reporters.
 func NewBoard(o Options) *Board {
-	return &Board{opts: o, costly: make(map[costlyKey]*costlyResult), failures: make(map[string]string)}
+	return &Board{opts: o, costly: make(map[costlyKey]*costlyResult), failures: make(map[string]string), bugs: make(map[string]bug)}
 }
 
 // Register adds a reporter, or replaces the one with its name. The name says what it examines,
@@ -213,7 +216,7 @@ func (b *Board) survey(r registered, scope *Scope, term uint64) *Survey {
 	b.mu.Unlock()
 
 	s := &Survey{Account: scope.Account, Apps: scope.Apps, Wanted: scope.Wanted, Now: b.opts.Now()}
-	err := r.report(s)
+	err := panics.Catch(func() error { return r.report(s) })
 	if err != nil { // its text may name another account
 		s.Add(Condition{Kind: CheckFailed, Subject: Subject{Type: OfServer, ID: r.name}, Cause: "The server could not check its " + r.name + "."})
 	}
@@ -225,7 +228,7 @@ func (b *Board) survey(r registered, scope *Scope, term uint64) *Survey {
 	defer b.mu.Unlock()
 	if err != nil && b.failures[r.name] != err.Error() {
 		b.failures[r.name] = err.Error()
-		b.opts.Logger.Error("a check for conditions failed, so their list is incomplete", "check", r.name, "error", err)
+		b.opts.Logger.With("check", r.name).Error("a check for conditions failed, so their list is incomplete", panics.Attrs(err)...)
 	}
 	if mayReuse && s.examined > maxFresh {
 		b.costly[key] = &costlyResult{s, term, time.Now().Add(min(restFactor*time.Since(began), maxRest))}

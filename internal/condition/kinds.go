@@ -73,6 +73,8 @@ var (
 		"Read the server's log about the task, and remove the cause; the task then resumes."})
 	CheckFailed = declare(Kind{"check_failed", Error, AllAccounts, true, "server", "Check failed",
 		"Read the server's log about the check; until it works, this list is incomplete."})
+	InternalError = declare(Kind{"internal_error", Warning, OperatorOnly, true, "server", "Internal error",
+		"This is a bug in Harepost: report it with the stack from the server's log. This warning ends ten minutes after the last such error."})
 	KeysMissing = declare(Kind{"encryption_keys_missing", Error, OperatorOnly, true, "cluster", "Encryption keys missing",
 		"Start the node with the key file that the other nodes have."})
 	Copy = declare(Kind{"copy", Notice, Everyone, true, "copy", "Copy",

@@ -21,6 +21,7 @@ import (
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/internal/audit"
 	"github.com/harepost/harepost/internal/nearest"
+	"github.com/harepost/harepost/internal/panics"
 	"github.com/harepost/harepost/internal/syserr"
 )
 
@@ -101,7 +102,7 @@ type verdict struct {
 
 // accept sets the outcome of each item. After an error, the intake must not be used again.
 func (in *intake) accept(ctx context.Context, batch []item) (v verdict, err error) {
-	defer web.Recover(&err)
+	defer panics.Recover(&err)
 	if len(batch) == 0 {
 		return v, nil
 	}

@@ -9,13 +9,12 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/harepost/harepost/api/internal/jsondec"
 	"github.com/harepost/harepost/api/internal/problem"
-	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/internal/panics"
 	"github.com/harepost/harepost/internal/search"
 	"github.com/harepost/harepost/internal/tracing"
 )
@@ -46,7 +45,7 @@ func (set *Set) Search(ctx context.Context, q *search.Query, apps []string, foun
 	ctx, cancel := context.WithTimeout(ctx, searchTimeout)
 	defer cancel()
 	results := make([]*search.Result, len(set.All))
-	var asking sync.WaitGroup
+	var asking panics.Group
 	for i, s := range set.All {
 		if q.Account == 0 || q.Account == uint64(s.accountID()) {
 			asking.Go(func() { results[i] = s.search(ctx, found.Terms, apps, q.Limit) })
@@ -74,7 +73,7 @@ func (s *Source) search(ctx context.Context, terms search.Terms, apps []string, 
 	}
 	var unread string
 	err := s.control(ctx, func(ctx context.Context, r refusals) (err error) {
-		defer web.Recover(&err)
+		defer panics.Recover(&err)
 		unread, err = r.scan(ctx, terms, s.Status().Pending, visit)
 		return err
 	})

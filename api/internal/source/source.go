@@ -11,6 +11,7 @@ import (
 	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/internal/lineage"
+	"github.com/harepost/harepost/internal/panics"
 )
 
 // The states of a source.
@@ -135,7 +136,7 @@ func (s *Source) run(stop context.Context) {
 			}
 			s.enter(Failing, err.Error())
 			s.update(func(st *Status) { st.Errors++ })
-			if s.warn(failingMessage, web.ErrorAttrs(err)...) {
+			if s.warn(failingMessage, panics.Attrs(err)...) {
 				loggedCause = err.Error()
 			}
 			wait = min(2*wait, maxRetry)

@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
-	"runtime/debug"
 	"time"
 
 	"github.com/valyala/fasthttp"
@@ -16,6 +14,7 @@ import (
 	"github.com/harepost/harepost/internal/apicode"
 	"github.com/harepost/harepost/internal/credential"
 	"github.com/harepost/harepost/internal/lineage"
+	"github.com/harepost/harepost/internal/panics"
 	"github.com/harepost/harepost/internal/queue"
 	"github.com/harepost/harepost/internal/syserr"
 )
@@ -197,28 +196,6 @@ func (e *Env) IsRefusal(err error) bool {
 func (c *Call) LogProblem(p *problem.Problem) {
 	if p.Status == fasthttp.StatusInternalServerError {
 		id := string(c.HTTP.Response.Header.Peek(HeaderRequestID))
-		c.Log.With("request_id", id, "method", string(c.HTTP.Method())).Error("request failed", ErrorAttrs(p.Cause)...)
+		c.Log.With("request_id", id, "method", string(c.HTTP.Method())).Error("request failed", panics.Attrs(p.Cause)...)
 	}
-}
-
-type panicError struct {
-	value any
-	stack []byte
-}
-
-func (e *panicError) Error() string { return fmt.Sprintf("panic: %v", e.value) }
-
-// Recover converts a panic to an error. It must be deferred directly.
-func Recover(err *error) {
-	if v := recover(); v != nil {
-		*err = &panicError{value: v, stack: debug.Stack()}
-	}
-}
-
-// ErrorAttrs returns the attributes with which err is logged. They include the stack of a panic.
-func ErrorAttrs(err error) []any {
-	if p, ok := errors.AsType[*panicError](err); ok {
-		return []any{"error", err, "stack", string(p.stack)}
-	}
-	return []any{"error", err}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/internal/lineage"
+	"github.com/harepost/harepost/internal/panics"
 	"github.com/harepost/harepost/internal/syserr"
 	"github.com/harepost/harepost/internal/wake"
 )
@@ -187,7 +188,7 @@ func (r *Runner) log(t *task, err error, waits bool) {
 		if waits {
 			level = slog.LevelWarn
 		}
-		r.core.Logger.Log(context.Background(), level, "a background task failed and will be retried", "task", t.Name, "error", err)
+		r.core.Logger.With("task", t.Name).Log(context.Background(), level, "a background task failed and will be retried", panics.Attrs(err)...)
 	}
 }
 

@@ -31,12 +31,7 @@ const LanesPerLock = 256
 func (in *Inspector) EachLane(fn func(*scheduler.LaneView)) {
 	var part []scheduler.LaneView
 	for from := uint32(0); ; {
-		part = part[:0]
-		in.mu.Lock()
-		from = in.sched.Lanes(from, LanesPerLock, in.now(), func(v scheduler.LaneView) {
-			part = append(part, v)
-		})
-		in.mu.Unlock()
+		part, from = in.appendLanes(part[:0], from)
 		for i := range part {
 			fn(&part[i])
 		}
@@ -44,6 +39,14 @@ func (in *Inspector) EachLane(fn func(*scheduler.LaneView)) {
 			return
 		}
 	}
+}
+
+// appendLanes appends the next lanes from a position, and returns the next position, or 0 at the end.
+func (in *Inspector) appendLanes(part []scheduler.LaneView, from uint32) ([]scheduler.LaneView, uint32) {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	next := in.sched.Lanes(from, LanesPerLock, in.now(), func(v scheduler.LaneView) { part = append(part, v) })
+	return part, next
 }
 
 // Lane returns the scheduler's view of a lane, and whether the lane is active.

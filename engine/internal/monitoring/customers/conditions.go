@@ -19,6 +19,7 @@ import (
 	"github.com/harepost/harepost/internal/credential"
 	"github.com/harepost/harepost/internal/customer"
 	"github.com/harepost/harepost/internal/filter"
+	"github.com/harepost/harepost/internal/panics"
 	"github.com/harepost/harepost/internal/phrase"
 	"github.com/harepost/harepost/internal/polling"
 	"github.com/harepost/harepost/scheduler"
@@ -37,7 +38,9 @@ func mayPass(h *customer.Health, now time.Time) bool {
 // ReportEndpoints is the condition.Reporter of endpoints, including those for operational webhooks.
 func (s *Service) ReportEndpoints(sv *condition.Survey) error {
 	return s.eachAccount(account.ID(sv.Account), func(a account.ID) (first error) {
-		report := func(ep *fanout.Endpoint) { first = cmp.Or(first, s.reportEndpoint(sv, a, ep)) }
+		report := func(ep *fanout.Endpoint) { // one endpoint's panic must not hide the others
+			first = cmp.Or(first, panics.Catch(func() error { return s.reportEndpoint(sv, a, ep) }))
+		}
 		if len(sv.Apps) == 0 {
 			sv.Examined(1)
 			err := s.catalog.EachEndpoint(a, func(ep record.EndpointSummary) bool {

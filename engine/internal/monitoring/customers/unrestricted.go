@@ -13,6 +13,7 @@ import (
 	"github.com/harepost/harepost/engine/internal/objects/catalog"
 	"github.com/harepost/harepost/engine/internal/stored/record"
 	"github.com/harepost/harepost/internal/condition"
+	"github.com/harepost/harepost/internal/panics"
 	"github.com/harepost/harepost/internal/phrase"
 )
 
@@ -57,7 +58,7 @@ func (s *Service) previewRestriction(sv *condition.Survey) (summary string, err 
 	ctx, cancel := context.WithTimeout(s.core.Context(), previewTime)
 	defer cancel()
 	var (
-		checks             sync.WaitGroup
+		checks             panics.Group
 		slots              = make(chan struct{}, previewLookups)
 		adding             sync.Mutex
 		blocked, unchecked atomic.Int64

@@ -91,7 +91,7 @@ func (r *Reporter) followConditions(now time.Time) {
 	}
 	for i := range l.Conditions {
 		if c := &l.Conditions[i]; hasEvents(c) && (isWhole || r.isPrompt(c.Kind.Name, c.Subject.Node)) {
-			r.notePresent(c, now)
+			r.observe(func() { r.notePresent(c, now) })
 		}
 	}
 	isBlind := l.Totals[condition.CheckFailed] > 0
@@ -105,12 +105,12 @@ func (r *Reporter) followConditions(now time.Time) {
 			}
 		case r.isPrompt(f.raised.Condition.Kind, f.raised.Condition.Node()):
 			if f.hold != warmUpTime || passed(f.hold, f.lastSeen, now) {
-				r.clear(f, f.raised.ending(now), now)
+				r.observe(func() { r.clear(f, f.raised.ending(now), now) })
 			}
 		case isBlind, l.Totals[condition.Outage] > 0 && isFailure(f.raised.Condition.Kind): // absence proves nothing
 			f.lastSeen = now
 		case isWhole:
-			r.noteAbsent(f, now)
+			r.observe(func() { r.noteAbsent(f, now) })
 		}
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/coretest"
@@ -230,5 +231,28 @@ func TestNewLossIsReportedBesideAnOldOne(t *testing.T) {
 		if events != 6 { // after 1, 5, 21, 81, 141 and 201 minutes
 			t.Errorf("%s: four hours of losses have %d events", kind.Name, events)
 		}
+	}
+}
+
+func TestPanicOfOneEventSilencesNoOther(t *testing.T) {
+	s := newScene(t)
+	s.board.Register("panics", condition.Node, s.board.ReportPanics)
+	s.appOf = func(account.ID, fanout.ID) fanout.ID { panic("on purpose") }
+	bad, good := s.one(condition.EndpointFailing, fanout.EndpointPrefix.Format(fanout.ID{1})), s.one(condition.ScheduleMissed, "a")
+	bad.Subject.Type, bad.Since = condition.OfEndpoint, s.now.Add(time.Second) // so that it comes first
+	kinds := func() (names []string) {
+		for _, ev := range s.out.sent {
+			names = append(names, fmt.Sprint(ev["condition"].(map[string]any)["kind"], " ", ev["state"]))
+		}
+		return names
+	}
+
+	s.pass(time.Minute, bad, good)
+	if got, want := kinds(), []string{"schedule_missed raised", "internal_error raised"}; !slices.Equal(got, want) {
+		t.Errorf("the events are %q, want %q", got, want)
+	}
+	s.pass(time.Minute, bad)
+	if got, want := kinds(), []string{"schedule_missed cleared"}; !slices.Equal(got, want) {
+		t.Errorf("then the events are %q, want %q", got, want)
 	}
 }

@@ -124,20 +124,23 @@ func (r *Reporter) Poll(ctx context.Context, now time.Time) {
 	if r.core.IsCopy() { // it sends no events, and none about that time later
 		if passed(watchInterval, r.watched, now) {
 			r.watched = now
-			r.board.Watch()
+			r.observe(func() { r.board.Watch() })
 		}
 		return
 	}
-	r.takeBreakers(now)
+	r.observe(func() { r.takeBreakers(now) })
 	if since := now.Sub(r.scanned); since >= scanInterval || since < 0 { // or the clock was set back
 		r.scanned = now
-		r.scanLanes(now)
+		r.observe(func() { r.scanLanes(now) })
 	}
-	r.countDead(now)
-	r.followConditions(now)
-	r.reportDropped(now)
-	r.flush(ctx)
+	r.observe(func() { r.countDead(now) })
+	r.observe(func() { r.followConditions(now) })
+	r.observe(func() { r.reportDropped(now) })
+	r.flush(ctx) // it writes, so its panic must end the process
 }
+
+// observe calls a part of the detection. A panic of that part costs no event of the others.
+func (r *Reporter) observe(fn func()) { r.board.Observe("an operator event", fn) }
 
 // reportDropped reports the number of each account's dropped events, at most once a minute. It
 // reports one account for each call, which bounds these events too.

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"iter"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/harepost/harepost/engine/account"
@@ -16,6 +15,7 @@ import (
 	"github.com/harepost/harepost/engine/lane"
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/internal/keylock"
+	"github.com/harepost/harepost/internal/panics"
 	"github.com/harepost/harepost/internal/search"
 )
 
@@ -89,9 +89,9 @@ func (r *run) find() (search.Result, error) {
 		// The endpoints take as long as all the rest, so a second run scans them meanwhile.
 		second := r.newRun(r.state, r.query)
 		second.accounts, second.app = r.accounts, r.app
-		var done sync.WaitGroup
+		var done panics.Group
 		done.Go(func() { second.eachAccount(search.Endpoint, second.findEndpoints) })
-		r.findOthers()
+		done.Go(r.findOthers) // a panic on this goroutine would end the read before the second run
 		done.Wait()
 		r.merge(second)
 		r.findByMarks()

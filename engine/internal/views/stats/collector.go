@@ -43,6 +43,14 @@ func New(c *core.Core, fs vfs.FS, dir string) *Collector {
 	return &Collector{core: c, fs: fs, dir: dir, series: make(map[account.ID]*series), lanes: make(map[account.ID]*laneResults), since: now, started: now}
 }
 
+// locked calls fn under mu. The server survives a panic of the statistics, so nothing may unlock
+// without defer: the applier would wait for ever.
+func (c *Collector) locked(fn func()) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	fn()
+}
+
 // Count counts applied entries. Entries with the same index must be passed together.
 func (c *Collector) Count(entries []state.Entry) {
 	c.mu.Lock()
@@ -161,16 +169,20 @@ func (c *Collector) samplePending() {
 	now := c.core.Now().UnixMilli()
 	for _, a := range append(c.core.State().Directory().Accounts(), Server) {
 		if n := c.pending(a); n > 0 {
-			c.mu.Lock()
-			s := c.seriesOf(a)
-			if b := s.at(hourOf(now), c.core.TrustedNow); n > b.pending {
-				b.pending, c.dirty = n, true
-			}
-			b := s.minute(minuteOf(now))
-			b.pending = max(b.pending, n)
-			c.mu.Unlock()
+			c.notePending(a, n, now)
 		}
 	}
+}
+
+func (c *Collector) notePending(a account.ID, n, now int64) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	s := c.seriesOf(a)
+	if b := s.at(hourOf(now), c.core.TrustedNow); n > b.pending {
+		b.pending, c.dirty = n, true
+	}
+	b := s.minute(minuteOf(now))
+	b.pending = max(b.pending, n)
 }
 
 func (c *Collector) pending(a account.ID) int64 {

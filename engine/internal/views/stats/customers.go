@@ -221,12 +221,12 @@ func (c *Collector) SetCleared(r *Ranked, cleared bool) {
 // sum returns an empty Top, and the counts of the last day in one ranking of a series.
 func (c *Collector) sum(a account.ID, of func(*customerCounts) *ranking) (top Top, counts map[Subject]int64) {
 	var current, past []byte
-	c.mu.Lock()
-	top.CountedSince = c.since
-	if s := c.series[a]; s != nil && s.customers != nil {
-		current, past = of(s.customers).appendHour(nil), of(s.customers).past
-	}
-	c.mu.Unlock()
+	c.locked(func() {
+		top.CountedSince = c.since
+		if s := c.series[a]; s != nil && s.customers != nil {
+			current, past = of(s.customers).appendHour(nil), of(s.customers).past
+		}
+	})
 	counts, top.Exact = sumDay(append(current, past...), hourOf(c.core.Now().UnixMilli()))
 	return top, counts
 }

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/cockroachdb/errors/oserror"
@@ -110,10 +112,8 @@ func (c *Collector) decode(b []byte) error {
 
 // Save writes the statistics if they have changed. Calls must not overlap.
 func (c *Collector) Save() error {
-	c.mu.Lock()
-	dirty, hasLanes := c.dirty, len(c.lanes) > 0
-	c.dirty = false
-	c.mu.Unlock()
+	var dirty, hasLanes bool
+	c.locked(func() { dirty, hasLanes, c.dirty = c.dirty, len(c.lanes) > 0, false })
 	var err error
 	if dirty {
 		err = c.writeFile(fileName, c.encode)
@@ -157,27 +157,37 @@ func (c *Collector) encode(to io.Writer) error {
 		_, _ = w.Write(b) // Flush returns the error
 	}
 	now, trustedNow := c.core.Now(), c.core.TrustedNow()
-	var customers []byte
-	c.mu.Lock()
-	b := binary.AppendVarint([]byte{fileVersion}, c.since.UnixMilli())
-	write(b) // only fills the buffer
+	var b []byte
+	var accounts []account.ID
+	c.locked(func() {
+		b = binary.AppendVarint([]byte{fileVersion}, c.since.UnixMilli())
+		accounts = slices.Collect(maps.Keys(c.series))
+	})
+	write(b)
 	// The applier runs between two series. That is consistent, because each has its own index.
-	for a, live := range c.series {
-		idle := live.expire(now, trustedNow)
-		s := *live
-		if customers = customers[:0]; idle {
-			delete(c.series, a)
-		} else if s.customers != nil {
-			customers = s.customers.append(customers, trustedNow)
-		}
-		c.mu.Unlock()
-		if !idle {
-			b = codec.Append(b[:0], &savedSeries{a, s, customers}, seriesFields)
+	var saved savedSeries
+	for _, a := range accounts {
+		if c.copyUnlessIdle(&saved, a, now, trustedNow) {
+			b = codec.Append(b[:0], &saved, seriesFields)
 			write(b)
 		}
-		c.mu.Lock()
 	}
-	c.mu.Unlock()
 	write(binary.BigEndian.AppendUint32(b[:0], sum))
 	return w.Flush()
+}
+
+// copyUnlessIdle copies an account's series to saved, whose buffer it reuses. It drops an idle series instead.
+func (c *Collector) copyUnlessIdle(saved *savedSeries, a account.ID, now, trustedNow time.Time) (isCopied bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	live := c.series[a]
+	if live.expire(now, trustedNow) {
+		delete(c.series, a)
+		return false
+	}
+	*saved = savedSeries{a, *live, saved.encodedCustomers[:0]}
+	if live.customers != nil {
+		saved.encodedCustomers = live.customers.append(saved.encodedCustomers, trustedNow)
+	}
+	return true
 }

@@ -55,14 +55,14 @@ func (c *Collector) Period(a account.ID, length time.Duration) Period {
 	p := Period{Pending: c.pending(a), BucketLength: BucketLength}
 	var s series
 	var minutes minuteLog
-	c.mu.Lock()
-	p.CountedSince = c.since
-	if found := c.series[a]; found != nil {
-		if s = *found; s.minutes != nil {
-			minutes = *s.minutes
+	c.locked(func() {
+		p.CountedSince = c.since
+		if found := c.series[a]; found != nil {
+			if s = *found; s.minutes != nil {
+				minutes = *s.minutes
+			}
 		}
-	}
-	c.mu.Unlock()
+	})
 
 	stored, unit := eachBucket(s.others, s.current), time.Hour
 	switch length {

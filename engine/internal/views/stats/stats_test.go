@@ -3,6 +3,7 @@ package stats
 import (
 	"bytes"
 	"errors"
+	"io"
 	"runtime"
 	"testing"
 	"time"
@@ -14,6 +15,7 @@ import (
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/internal/coretest"
 	"github.com/harepost/harepost/engine/state"
+	"github.com/harepost/harepost/internal/panics"
 )
 
 func newCollector(t testing.TB) *Collector { return New(coretest.New(t), vfs.NewMem(), "stats") }
@@ -220,4 +222,22 @@ func BenchmarkSave(b *testing.B) {
 	}
 	b.ReportMetric(used/accounts, "heap-B/account")
 	b.ReportMetric(float64(size)/accounts, "file-B/account")
+}
+
+func TestPanicLeavesNoLockHeld(t *testing.T) {
+	for name, read := range map[string]func(*Collector){
+		"lanes":    func(c *Collector) { c.eachResults(Server, func(account.ID, *laneResults) { panic("on purpose") }) },
+		"rankings": func(c *Collector) { c.sum(1, func(*customerCounts) *ranking { panic("on purpose") }) },
+		"file":     func(c *Collector) { c.series[1] = nil; _ = c.encode(io.Discard) },
+	} {
+		c := newCollector(t)
+		c.resultsOf(1)
+		c.seriesOf(1).customers = new(customerCounts)
+		if err := panics.Catch(func() error { read(c); return nil }); !panics.Is(err) {
+			t.Errorf("%s: no panic", name)
+		}
+		if !c.mu.TryLock() {
+			t.Errorf("%s: the lock is still held, so the applier would wait for ever", name)
+		}
+	}
 }

@@ -173,16 +173,14 @@ func (c *Collector) FailingLanes(a account.ID) (list []FailingLane) {
 func (c *Collector) eachResults(a account.ID, fn func(account.ID, *laneResults)) {
 	accounts := []account.ID{a}
 	if a == Server {
-		c.mu.Lock()
-		accounts = slices.Collect(maps.Keys(c.lanes))
-		c.mu.Unlock()
+		c.locked(func() { accounts = slices.Collect(maps.Keys(c.lanes)) })
 	}
 	for _, a := range accounts {
-		c.mu.Lock()
-		if r := c.lanes[a]; r != nil {
-			fn(a, r)
-		}
-		c.mu.Unlock()
+		c.locked(func() {
+			if r := c.lanes[a]; r != nil {
+				fn(a, r)
+			}
+		})
 	}
 }
 
