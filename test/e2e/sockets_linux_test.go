@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/harepost/harepost/test/harnesstest"
+	"github.com/harepost/harepost/test/must"
 )
 
 // The kernel counts the bytes of read, which package net calls, but not those of recv.
@@ -47,14 +48,17 @@ func TestPortableSocketsDeliverWithoutRawCalls(t *testing.T) {
 	}
 }
 
-func TestCalmServerHasTimerSlack(t *testing.T) {
+// To change the slack of all threads, Go stops the process until each has left its system call. A hanging
+// disk would then freeze the server.
+func TestServerKeepsInheritedTimerSlack(t *testing.T) {
 	t.Parallel()
-	s := startServer(t, "--dev")
-	until(t, "the slack is a millisecond", func() (bool, string) {
-		text, err := os.ReadFile(fmt.Sprintf("/proc/%d/timerslack_ns", s.Process.PID()))
+	slackOf := func(pid int) string {
+		text, err := os.ReadFile(fmt.Sprintf("/proc/%d/timerslack_ns", pid))
 		if err != nil {
 			harnesstest.Missing(t, "run as root: the test reads another process's timer slack: %v", err)
 		}
-		return string(text) == "1000000\n", string(text)
-	})
+		return string(text)
+	}
+	s := startServer(t, "--dev")
+	must.Equal(t, "the server's timer slack", slackOf(s.Process.PID()), slackOf(os.Getpid()))
 }

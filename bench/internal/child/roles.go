@@ -18,7 +18,6 @@ import (
 	"github.com/harepost/harepost/bench/internal/loopback"
 	"github.com/harepost/harepost/bench/internal/schedpolicy"
 	"github.com/harepost/harepost/bench/internal/target"
-	"github.com/harepost/harepost/internal/timerslack"
 )
 
 // Run runs one role in the current process. It reads requests from in and writes replies to out,
@@ -85,7 +84,6 @@ func (t pipe) forwarder() error {
 	if err := t.dec.Decode(&o); err != nil {
 		return err
 	}
-	timerslack.Start() // until the process ends, as the server does
 	f, err := forwarder.New(o)
 	if err != nil {
 		return err

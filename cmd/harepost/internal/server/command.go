@@ -10,7 +10,6 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/cmd/harepost/internal/flagvalue"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
-	"github.com/harepost/harepost/internal/timerslack"
 )
 
 // Cmd is the serve command and its flags. Its help shows those that are tagged common, and names each
@@ -138,9 +137,6 @@ func (c *Cmd) Run(sh *terminal.Shell) error {
 	}
 	reloads := sh.ReloadRequests()
 	c.outliveLogReader(sh)
-	if sh.Signals != nil { // the server has the process to itself
-		defer timerslack.Start()()
-	}
 	cfg, err := c.Load(sh.Err)
 	if err != nil {
 		return err
