@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -50,25 +51,56 @@ func classify(head *responseHead, req *Request, res *Result, now time.Time) *fau
 	res.Headers = append(res.Headers, head.headers...)
 	req.profile().obey(head, res, now)
 	if status == fasthttp.StatusTooManyRequests {
-		shortenWait(res, now)
+		obeyDiscord(head, res)
 	}
 	return nil
 }
 
-// resetAfter has Discord's wait in seconds. At the URLs that Discord hands out, its Retry-After is in
-// milliseconds (discord/discord-api-docs#2360).
+// resetAfter has the seconds until Discord refills the sender's own bucket. At the limit of a channel,
+// Retry-After is much longer, and is the true wait (discord/discord-api-docs#4043).
 const resetAfter = "X-RateLimit-Reset-After"
 
-// shortenWait takes the wait from the header resetAfter, if that is shorter than Retry-After.
-func shortenWait(res *Result, now time.Time) {
-	value := string(headerValue(res.Headers, resetAfter))
-	wait, ok := retryAfter(value, now)
-	if value != "" && strings.Trim(value, "0.") == "" { // a wait that was rounded down
-		wait, ok = time.Second, true
+// obeyDiscord corrects the wait of a 429 that has the header resetAfter. That header reveals the unit
+// of Retry-After, and is the wait only if there is no Retry-After.
+func obeyDiscord(head *responseHead, res *Result) {
+	resetSeconds, ok := parseDecimal(headerValue(res.Headers, resetAfter))
+	if !ok {
+		return
 	}
-	if ok && (!res.HasRetryAfter || wait < res.RetryAfter) {
+	if number, ok := parseDecimal(head.retryAfter); ok && isMilliseconds(number, resetSeconds) {
+		res.RetryAfter, res.HasRetryAfter = roundWait(number/1000), true
+		return
+	}
+	if len(head.retryAfter) > 0 && res.HasRetryAfter {
+		return
+	}
+	// Under QStash's rules, another header may have given a wait.
+	if wait := roundWait(resetSeconds); !res.HasRetryAfter || wait < res.RetryAfter {
 		res.RetryAfter, res.HasRetryAfter = wait, true
 	}
+}
+
+// isMilliseconds guesses whether the number in Discord's Retry-After counts milliseconds. It does at
+// the URLs that Discord hands out (discord/discord-api-docs#2360), but not at those with a newer version.
+func isMilliseconds(number, resetSeconds float64) bool {
+	const maxChannelSeconds = 60 // the limit of a channel lasts no longer
+	isSameWait := number > 900*resetSeconds && number < 1100*resetSeconds
+	return isSameWait || number > maxChannelSeconds && resetSeconds <= maxChannelSeconds
+}
+
+// parseDecimal parses a header's value as a number without a sign.
+func parseDecimal(value []byte) (number float64, ok bool) {
+	text := strings.TrimSpace(string(value))
+	if text == "" || strings.Trim(text, "0123456789.") != "" {
+		return 0, false
+	}
+	number, err := strconv.ParseFloat(text, 64)
+	return number, err == nil
+}
+
+// roundWait rounds a wait up to whole seconds, from one second to maxRetryAfter.
+func roundWait(seconds float64) time.Duration {
+	return time.Duration(min(max(math.Ceil(seconds), 1), maxRetryAfter.Seconds())) * time.Second
 }
 
 // obeyEndpoint applies the header Webhook-Delivery to the result of a message, and notes that in it.

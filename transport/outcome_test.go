@@ -140,25 +140,45 @@ func TestRetryAfterIsReadOnRetriedStatuses(t *testing.T) {
 	}
 }
 
-func TestShorterOfDiscordsTwoWaitsCounts(t *testing.T) {
+// The numbers after # are those of reports in discord/discord-api-docs.
+func TestDiscordsRetryAfterIsHonouredInEitherUnit(t *testing.T) {
 	tr := open(t)
 	var response shared[string]
 	addr := receiver(t, responding(func(*http.Request, string) string { return response.get() }))
 	for _, tc := range []struct {
+		name                   string
 		status                 int
 		retryAfter, resetAfter string
-		want                   time.Duration
+		wantSeconds            int
 	}{
-		{429, "1800", "2", 2 * time.Second},
-		{429, "300", "0.3", time.Second},
-		{429, "40", "0.000", time.Second},
-		{429, "3", "60", 3 * time.Second},
-		{429, "3", "soon", 3 * time.Second},
-		{503, "1800", "2", 30 * time.Minute},
+		{"a channel's limit in seconds (#4043)", 429, "43", "2", 43},
+		{"the same beside a whole bucket of 5 s", 429, "43", "5", 43},
+		{"the same beside a bucket that ends now", 429, "43", "0.000", 43},
+		{"a channel's limit in milliseconds (#1454)", 429, "43323", "2", 44},
+		{"a bucket in milliseconds (#2360)", 429, "1800", "2", 2},
+		{"the same, rounded up (#2097)", 429, "6457", "7", 7},
+		{"the same, below a second", 429, "300", "0.3", 1},
+		{"the same, both below 60", 429, "40", "0.04", 1},
+		{"the same, both above 60", 429, "64570", "65", 65},
+		{"a bucket in seconds", 429, "65", "64.57", 65},
+		{"a long limit in seconds", 429, "1337", "64.57", 1337},
+		{"the most seconds beside a short bucket", 429, "60", "2", 60},
+		{"Retry-After is shorter", 429, "3", "60", 3},
+		{"no Retry-After", 429, "", "2.5", 3},
+		{"no Retry-After, and a wait that was rounded down", 429, "", "0.000", 1},
+		{"an unreadable Retry-After", 429, "soon", "2", 2},
+		{"an unreadable bucket", 429, "1800", "soon", 1800},
+		{"a negative bucket", 429, "1800", "-2", 1800},
+		{"beyond the longest wait", 429, "99999999999999999999", "2", 12 * 3600},
+		{"another status", 503, "1800", "2", 1800},
 	} {
 		response.set(reply(tc.status, "", "Retry-After: "+tc.retryAfter, "x-ratelimit-reset-after: "+tc.resetAfter))
-		if res := do(tr, to(addr, "POST", "/", "{}")); res.RetryAfter != tc.want {
-			t.Errorf("%+v: waits %v", tc, res.RetryAfter)
+		for _, isQStash := range []bool{false, true} {
+			req := to(addr, "POST", "/", "{}")
+			req.QStash.Enabled = isQStash
+			if res := do(tr, req); !res.HasRetryAfter || res.RetryAfter != time.Duration(tc.wantSeconds)*time.Second {
+				t.Errorf("%s, QStash %t: waits %v, want %d s", tc.name, isQStash, res.RetryAfter, tc.wantSeconds)
+			}
 		}
 	}
 }
