@@ -45,6 +45,8 @@ func (e *Engine) isDuplicate(a AccountID, s *Send) (bool, error) {
 // limitFlows is limitFlow for a batch. If two sends disagree about a flow, the later one wins.
 func (b *batch) limitFlows(ctx context.Context) {
 	c := b.engine.destinations.NewFlowChanges(b.account, b.term)
+	// The batch's flows look idle until its sends are accepted.
+	b.eachUndecided(func(_ int, s *Send) { c.Keep(&s.Flow) })
 	b.eachUndecided(func(i int, s *Send) {
 		if !destinations.HasLimits(&s.Flow) {
 			return

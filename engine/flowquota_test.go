@@ -138,3 +138,41 @@ func TestLongestIdleFlowMakesSpaceForNewOne(t *testing.T) {
 	_, err = e.ChangeDestinations(t.Context(), a, DestinationRef{Host: "example.com"}, DestinationChange{Paused: new(true)})
 	must.NoError(t, err)
 }
+
+func TestBatchKeepsIdleFlowThatItUses(t *testing.T) {
+	t.Parallel()
+	used, added := Flow{Key: "used", Rate: 100}, Flow{Key: "added", Parallelism: 1}
+	for name, flows := range map[string][]Flow{
+		"with the same limits":   {used, added},
+		"without limits":         {{Key: used.Key}, added},
+		"after the new flow":     {added, {Key: used.Key}},
+		"with only other limits": {added, {Key: used.Key, Parallelism: 2}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			o := testOptions(t, vfs.NewMem())
+			o.SettingsPerAccount = 2
+			step := stepClocks(&o)
+			e := openEngine(t, o)
+			a, target := newAccount(t, e), receiver(t, func(http.ResponseWriter, *http.Request) {})
+			for _, f := range []Flow{used, {Key: "unused", Rate: 100}} { // so "used" is idle for longer
+				r, err := e.Send(t.Context(), a, inFlow(target, f))
+				must.NoError(t, err)
+				await(t, e, a, r.ID)
+				must.NoError(t, e.Quiesce(t.Context()))
+				e.Resume()
+				step(e, 2*time.Minute)
+				awaitCondition(t, "no flow is active", func() bool {
+					st := e.dispatcher().Counts()
+					return st.Lanes+st.IdleLanes == 0
+				})
+			}
+			results := make([]SendResult, 2)
+			e.SendBatch(t.Context(), a, []*Send{inFlow(target, flows[0]), inFlow(target, flows[1])}, results)
+			must.NoError(t, errors.Join(results[0].Err, results[1].Err))
+			must.Equal(t, "the rate of the flow in the batch", setFor(e, a, used.Key).Rate, used.Rate)
+			must.Equal(t, "the rate of the other idle flow", setFor(e, a, "unused").Rate, 0)
+			must.Equal(t, "the parallelism of the new flow", setFor(e, a, added.Key).Parallelism, 1)
+		})
+	}
+}

@@ -47,7 +47,7 @@ func (c *FlowChanges) longestIdle(near uint64, size int) (_ lane.Setting, ok boo
 		l := state.Lane{Account: c.account, Destination: id}
 		set, _ := dir.Setting(l)
 		isByHand := set.Name.Kind != lane.Flow || set.Paused || set.PinnedRate || set.PinnedParallelism || set.PinnedQuota
-		if _, changed := c.settings[id]; changed || isByHand {
+		if _, changed := c.settings[id]; changed || c.kept[id] || isByHand {
 			continue
 		}
 		var d Destination

@@ -73,6 +73,7 @@ type FlowChanges struct {
 	term     uint64 // the term in which the changes are validated
 	locked   bool
 	settings map[uint64]lane.Setting // new values, by destination
+	kept     map[uint64]bool         // destinations whose settings must not make space
 	created  int                     // number of flows that had no setting
 }
 
@@ -94,6 +95,17 @@ func (c *FlowChanges) Close() {
 	if c.locked {
 		c.service.settings.of(c.account).Unlock()
 	}
+}
+
+// Keep protects the setting of f from being dropped to make space. Call it before the first Add.
+func (c *FlowChanges) Keep(f *Flow) {
+	if f.Key == "" {
+		return
+	}
+	if c.kept == nil {
+		c.kept = make(map[uint64]bool)
+	}
+	c.kept[delivery.FlowDestination(f.Key)] = true
 }
 
 // Add adds the limits of f to the changes. It locks the account's settings until Close. If expendable
