@@ -159,6 +159,22 @@ func TestQStashBulkOperationsRefuseMistypedFilters(t *testing.T) {
 	}
 }
 
+func TestQStashBulkOperationsSelectNothingWithEmptyArray(t *testing.T) {
+	t.Parallel()
+	s, key := startSealed(t)
+	dead := s.failMessages(key, startReceiver(t, 500).url, "hello", 1)[0]
+	pending := s.publish(key, nowhere, "", inAnHour)
+	for _, query := range []string{"", "?count=10", "?messageIds=" + pending + "&messageIds=" + dead} {
+		for _, body := range []string{"[]", "[ ]\n"} {
+			s.do("DELETE", "/v2/messages"+query, key, body).wantParts(200, `{"cancelled":0}`)
+			s.do("POST", "/v2/dlq/retry"+query, key, body).wantParts(201, `"responses":[]`)
+			s.do("DELETE", "/v2/dlq"+query, key, body).wantParts(200, `{"deleted":0}`)
+		}
+	}
+	s.do("DELETE", "/v2/messages", key, "{}").wantParts(200, `{"cancelled":1}`)
+	s.do("DELETE", "/v2/dlq", key, "{}").wantParts(200, `{"deleted":1}`)
+}
+
 func TestQStashReachesOnlyItsOwnMessages(t *testing.T) {
 	t.Parallel()
 	s, key := startSealed(t)

@@ -115,17 +115,23 @@ func (d *Decoder) CloseBody(kind string) error {
 // AsObject returns {} for an empty array, which is how PHP writes an empty map. It returns any other
 // text unchanged.
 func AsObject(v []byte) []byte {
-	if len(v) >= 2 && v[0] == '[' && string(bytes.TrimSpace(v[1:])) == "]" {
+	if IsEmptyArray(v) {
 		return []byte("{}")
 	}
 	return v
+}
+
+// IsEmptyArray reports whether v is []. A bulk operation must check its body with it: [] may be an
+// empty list of ids, but reads as {}, which selects everything.
+func IsEmptyArray(v []byte) bool {
+	return len(v) >= 2 && v[0] == '[' && string(bytes.TrimSpace(v[1:])) == "]"
 }
 
 // ReadObject reads an object, an empty array or null. It calls member to read each value.
 func (d *Decoder) ReadObject(field string, member func(name []byte) error) error {
 	if d.Peek() != '{' {
 		v, err := d.Value()
-		if err != nil || v.Kind() == 'n' || AsObject(v)[0] == '{' {
+		if err != nil || v.Kind() == 'n' || IsEmptyArray(v) {
 			return err
 		}
 		return problem.Invalid(field, KindName(v), "an object")

@@ -7,6 +7,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"github.com/harepost/harepost/api/internal/jsondec"
 	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/api/internal/source"
@@ -125,6 +126,9 @@ func (h *Handlers) changeRefused(action audit.Action, change func(*source.Source
 		}
 		if err != nil {
 			return err
+		}
+		if jsondec.IsEmptyArray(c.HTTP.PostBody()) {
+			return jsonenc.RespondLine(c.HTTP, fasthttp.StatusOK, refusedCountJSON{0})
 		}
 		n, err := change(s, c.Context)
 		if err == nil || n > 0 {

@@ -119,13 +119,18 @@ func readListFilter(c *web.Call, maxCount int) (*filter, error) {
 const defaultCount = 100
 
 // readBulkFilter reads the filter of a bulk operation, from the query and from a JSON body. Without
-// a filter the operation changes everything, so an unknown, null or empty field is an error.
+// a filter the operation changes everything, so an unknown, null or empty field is an error, and
+// the body [] matches nothing.
 func readBulkFilter(c *web.Call) (*filter, error) {
 	f := &filter{values: map[string]valueSet{}}
 	for name, value := range c.HTTP.QueryArgs().All() {
 		if err := f.set(string(name), string(value)); err != nil {
 			return nil, err
 		}
+	}
+	if jsondec.IsEmptyArray(c.HTTP.PostBody()) {
+		f.values["messageIds"], f.ids = valueSet{}, []engine.DeliveryID{}
+		return f, nil
 	}
 	in := c.OptionalBody()
 	for name, field := range in.All() {
