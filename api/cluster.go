@@ -11,6 +11,9 @@ import (
 )
 
 // A Cluster gives the API access to the node's cluster. Its methods may be called concurrently.
+//
+// A Cluster may also have a method CannotConnectToLeader(term uint64) bool, which must not block. A
+// follower is not ready while that method returns true for the current term.
 type Cluster interface {
 	// Reign returns the current term if this node is the leader and its engine accepts writes.
 	// Otherwise it returns 0.

@@ -58,8 +58,8 @@ type readyJSON struct {
 //
 // A server with a full disk or at its data limit is ready: it refuses sends, but serves reads and
 // the purges that free space. The response and a metric show whether it accepts sends. A follower
-// is ready if it knows the leader, has caught up and could take over. An outage leaves a server
-// ready too, because it still accepts sends.
+// is ready if it knows the leader, can connect to it, has caught up and could take over. An outage
+// leaves a server ready too, because it still accepts sends. No node with a stalled disk is ready.
 func (h *health) readyz(c *web.Call) error {
 	refusal, err := h.check()
 	if err != nil {
@@ -85,6 +85,10 @@ func (h *health) check() (refusal string, err error) {
 	}
 	l := h.lineage()
 	switch err := h.engine.Ready(); {
+	case h.isDiskStalled():
+		p := h.notReady("the disk of the data directory does not respond")
+		p.Condition = condition.StorageStalled.Name
+		return "", p
 	case l.Mode.IsCheck(): // a script that waits for a restored server expects it to accept sends
 		return "", h.notReady(l.Err().Error())
 	case refusesSends(err):
@@ -110,10 +114,13 @@ func (h *health) lineage() lineage.Lineage {
 	return private.Of(h.engine).Lineage.Current()
 }
 
+func (h *health) isDiskStalled() bool { return private.Of(h.engine).IsDiskStalled() }
+
 // followerNotReady returns the reason that a node other than the leader is not ready, or "".
 func (h *health) followerNotReady() string {
 	st := h.o.Cluster.Standing()
 	at := "; node " + st.Node + ", role " + st.Role + ", term " + strconv.FormatUint(st.Term, 10)
+	link, knowsLink := h.o.Cluster.(interface{ CannotConnectToLeader(term uint64) bool })
 	switch {
 	case st.Role == RoleStopped:
 		return "the node has been stopped" + at
@@ -123,6 +130,8 @@ func (h *health) followerNotReady() string {
 		return "no leader is known" + at
 	case st.Leader == st.Node:
 		return "the node was elected and is not ready to lead yet" + at
+	case knowsLink && link.CannotConnectToLeader(st.Term):
+		return "the node cannot connect to the leader " + st.Leader + ", and its log has the cause" + at
 	case st.Lag() > h.o.ReadyLag:
 		return "the node is " + strconv.FormatUint(st.Lag(), 10) + " entries behind" + at
 	case st.CatchingUp:
@@ -138,7 +147,7 @@ func refusesSends(err error) bool {
 
 // acceptsSends returns the value of the metric harepost_accepting_sends.
 func (h *health) acceptsSends() float64 {
-	if h.draining.Load() || h.lineage().Mode != lineage.Active {
+	if h.draining.Load() || h.isDiskStalled() || h.lineage().Mode != lineage.Active {
 		return 0
 	}
 	err := h.engine.Ready()

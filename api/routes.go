@@ -116,10 +116,12 @@ func (s *Server) routes(own *native.Handlers, fanOut *svix.API) []web.Route {
 		}},
 		{Method: "GET", Path: "/readyz", Scope: web.NoScope, Handle: s.health.readyz, Flags: probe, Doc: web.Doc{
 			ID: "readyz", Tag: "Operators", Summary: "Check that the server is ready",
-			Description: "Use this as a load balancer's health check. It returns 503 during shutdown, and for up to 30 seconds while a restored server " +
-				"looks for its original. A copy, and a server whose disk is full or whose data is at its limit, stays ready, because it serves " +
+			Description: "Use this as a load balancer's health check. It returns 503 during shutdown, while a write to the disk has hung for over " +
+				"30 seconds, and for up to 30 seconds while a restored server looks for its original. " +
+				"A copy, and a server whose disk is full or whose data is at its limit, stays ready, because it serves " +
 				"everything except sends, and reports that in accepting_sends. A cluster node is ready if it is the leader, or if it knows the " +
-				"leader, has nearly caught up and is able to become leader. A node that lacks keys for the encrypted data is not ready.",
+				"leader, can connect to it, has nearly caught up and is able to become leader. " +
+				"A node that lacks keys for the encrypted data is not ready.",
 			Responses: []string{"Ready"},
 		}},
 		{Method: "GET", Path: "/metrics", Scope: web.NoScope, Handle: s.writeMetrics, Flags: probe, Doc: web.Doc{

@@ -14,7 +14,7 @@ import (
 // newBoard returns the list of conditions, with the reporters of the engine's services.
 func (e *Engine) newBoard() *condition.Board {
 	b := condition.NewBoard(condition.Options{
-		Now: e.core.Now, Term: e.core.Term, Logger: e.core.Logger,
+		Now: e.core.Now, Term: e.core.Term, Logger: e.core.Logger, IsDiskStalled: e.logDisk.isStalled,
 		AccountName: func(a uint64) string {
 			found, _ := e.state().Directory().Account(AccountID(a))
 			return found.Name
@@ -66,6 +66,13 @@ func (e *Engine) reportNode(s *condition.Survey) error {
 	}
 	if n := e.DamagedFiles(); n > 0 {
 		add(condition.StateDamaged, n, condition.Command("check --help"), "Reads have met %s, so some deliveries cannot be read.", phrase.Plural(n, "damaged file", "damaged files"))
+	}
+	if e.logDisk.isStalled() {
+		dir := "the data directory"
+		if s.Account == 0 { // the path is only for the operator
+			dir += " " + e.dir
+		}
+		add(condition.StorageStalled, 1, "", "The disk of %s has not completed a write for over %s, so the node is not ready.", dir, phrase.Duration(maxDiskWait))
 	}
 	if e.Locked() {
 		add(condition.KeysMissing, 1, "", "The node lacks keys of the encrypted data, so it exits if it is elected.")

@@ -61,6 +61,10 @@ type Engine struct {
 
 	current atomic.Pointer[state.State] // see state
 
+	logDisk   logDisk
+	usage     atomic.Pointer[DiskUsage] // the last measurement
+	measuring chan struct{}             // has an element while DiskUsage measures; capacity 1
+
 	vault      *vault.Vault
 	conditions *condition.Board
 
@@ -142,6 +146,7 @@ func Open(dir string, o Options) (*Engine, error) {
 	}
 	e.addTasks()
 	e.space.Init(e.state()) // the first periodic check is a second away
+	e.measureUsage(e.state())
 	close(e.started)
 	e.commits.start()
 	e.run.Start()

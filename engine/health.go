@@ -3,14 +3,18 @@ package engine
 import (
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"github.com/harepost/harepost/engine/internal/core"
+	"github.com/harepost/harepost/engine/state"
 )
 
+var errDiskStalled = fmt.Errorf("%w: the disk does not respond", ErrOverloaded)
+
 // Ready returns nil while sends are accepted. It returns ErrNotLeader on a follower, ErrOverloaded
-// while the disk is full, and ErrStorageFull while the data is at its limit. Any other error means
-// that the engine has failed, is closed, or has data that was restored as a copy.
+// while the disk is full or a write has hung for 30 seconds, and ErrStorageFull while the data is at its
+// limit. Any other error means that the engine has failed, is closed, or has data that was restored as a copy.
 func (e *Engine) Ready() error {
 	if err := e.core.Err(); err != nil {
 		return err
@@ -20,6 +24,9 @@ func (e *Engine) Ready() error {
 	}
 	if err := e.core.Lineage().Err(); err != nil {
 		return err
+	}
+	if e.logDisk.isStalled() {
+		return errDiskStalled
 	}
 	if e.space.IsShort() {
 		return core.ErrDiskFull
@@ -31,13 +38,15 @@ func (e *Engine) Ready() error {
 }
 
 // FitToLead returns an error if this node should not become the leader: it lacks encryption keys,
-// its disk is full, or a state file is damaged.
+// its disk is full or hangs, or a state file is damaged.
 func (e *Engine) FitToLead() error {
 	switch {
 	case e.DamagedFiles() > 0:
 		return errors.New("one of its state files is damaged")
 	case e.Locked():
 		return errors.New("it lacks keys of the encrypted data")
+	case e.logDisk.isStalled():
+		return errors.New("its disk does not respond")
 	case e.space.IsShort():
 		return errors.New("its disk is full")
 	}
@@ -103,13 +112,32 @@ type DiskUsage struct {
 	Full                  bool  // sends are refused for lack of space
 }
 
-// DiskUsage returns the current use of this node's storage.
+// maxUsageWait is how long DiskUsage waits for a measurement. A hanging disk blocks one: Pebble's metrics
+// wait for the sync of its manifest, and a network file system asks its server for the free space.
+const maxUsageWait = time.Second
+
+// DiskUsage returns the current use of this node's storage, or the last known use while the disk hangs.
 func (e *Engine) DiskUsage() (DiskUsage, error) {
-	st, err := e.core.BeginRead()
-	if err != nil {
-		return DiskUsage{}, err
+	measured, timeout := make(chan error, 1), time.After(maxUsageWait)
+	select {
+	case e.measuring <- struct{}{}:
+		go func() { // Close waits for the read
+			measured <- e.core.Read(func(st *state.State) error { e.measureUsage(st); return nil })
+			<-e.measuring
+		}()
+		select {
+		case err := <-measured:
+			if err != nil {
+				return DiskUsage{}, err
+			}
+		case <-timeout:
+		}
+	case <-timeout:
 	}
-	defer e.core.EndRead()
+	return *e.usage.Load(), nil
+}
+
+func (e *Engine) measureUsage(st *state.State) {
 	u := DiskUsage{
 		DataBytes: e.quota.DataBytes(st), LimitBytes: e.opts.MaxDataBytes, FreeBytes: -1, TotalBytes: -1,
 		Full: e.core.Space.IsFull(),
@@ -117,5 +145,5 @@ func (e *Engine) DiskUsage() (DiskUsage, error) {
 	if disk, err := e.opts.FS.GetDiskUsage(e.dir); err == nil {
 		u.FreeBytes, u.TotalBytes = int64(disk.AvailBytes), int64(disk.TotalBytes)
 	}
-	return u, nil
+	e.usage.Store(&u)
 }

@@ -22,12 +22,8 @@ func (e *Engine) registerGauges() {
 	gauge("harepost_deliveries_pending", func() float64 { return float64(e.state().Pending()) })
 	gauge("harepost_deliveries_in_memory", func() float64 { return float64(e.state().InMemory()) })
 	gauge("harepost_data_bytes", func() float64 {
-		st, err := e.core.BeginRead()
-		if err != nil {
-			return 0
-		}
-		defer e.core.EndRead()
-		return float64(e.quota.DataBytes(st))
+		u, _ := e.DiskUsage() // zero once the engine is closed
+		return float64(u.DataBytes)
 	})
 	gauge("harepost_data_limit_bytes", func() float64 { return float64(e.opts.MaxDataBytes) })
 	gauge("harepost_state_damaged_files", func() float64 { return float64(e.DamagedFiles()) })

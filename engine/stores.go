@@ -36,8 +36,8 @@ func (e *Engine) openStores(dir string) error {
 		open = e.opts.Replica.OpenLog
 	}
 	log, err := open(LogOptions{
-		FS:           e.opts.FS,
-		Dir:          e.opts.FS.PathJoin(dir, walDir),
+		FS:           &e.logDisk,
+		Dir:          e.logDisk.dir,
 		SegmentBytes: e.opts.LogSegmentBytes,
 		ReserveBytes: reserve,
 		QueueBytes:   e.opts.LogQueueBytes,

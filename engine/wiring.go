@@ -49,7 +49,8 @@ import (
 func newEngine(dir string, o Options) *Engine {
 	clk := clock.New(o.Now, o.Elapsed)
 	o.Now = clk.Now
-	e := &Engine{opts: o, dir: dir, started: make(chan struct{})}
+	e := &Engine{opts: o, dir: dir, started: make(chan struct{}), measuring: make(chan struct{}, 1)}
+	e.logDisk = logDisk{FS: o.FS, dir: o.FS.PathJoin(dir, walDir), logger: o.Logger}
 	e.core = core.New(&e.current, clk, o.Logger, e.onFailure)
 	e.core.Space, e.core.Tracer = sharedSpace{e}, o.Tracer
 	e.run = runner.New(e.core)

@@ -45,12 +45,14 @@ const (
 	maxRest    = 5 * time.Minute
 )
 
-// Options connect a Board to its engine. All are required.
+// Options connect a Board to its engine. All but IsDiskStalled are required.
 type Options struct {
 	Now         func() time.Time
 	Term        func() uint64 // 0 unless this node is the leader
 	AccountName func(account uint64) string
 	Logger      *slog.Logger
+
+	IsDiskStalled func() bool // see List
 }
 
 // A Board combines the reporters of a server. It is safe for concurrent use.
@@ -115,8 +117,15 @@ func (b *Board) Node() string {
 	return b.node
 }
 
-// List returns the present conditions in a scope. A follower has only its local ones.
-func (b *Board) List(scope Scope) List { return b.list(scope, b.opts.Term(), nil) }
+// List returns the present conditions in a scope. A follower has only its local ones. So has a
+// leader with a stalled disk, on which the other reporters could block. A list for applications is
+// never reduced, because it would lack the condition that explains why.
+func (b *Board) List(scope Scope) List {
+	if len(scope.Apps) == 0 && b.opts.IsDiskStalled != nil && b.opts.IsDiskStalled() {
+		return b.list(scope, 0, nil)
+	}
+	return b.list(scope, b.opts.Term(), nil)
+}
 
 // Local returns the conditions of this node alone.
 func (b *Board) Local() List { return b.list(Scope{Operator: true}, 0, nil) }

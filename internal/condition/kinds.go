@@ -61,6 +61,8 @@ var (
 		"Purge dead letters, or give the server more disk space or a higher --max-data-bytes."})
 	StorageLow = declare(Kind{"storage_low", Warning, OperatorOnly, true, "disk", "Storage nearly full",
 		"Purge dead letters, shorten the retention, or give the server more disk space or a higher --max-data-bytes."})
+	StorageStalled = declare(Kind{"storage_stalled", Error, AllAccounts, true, "disk", "Disk does not respond",
+		"Check the disk, its mount and the kernel's log. The server resumes by itself when the disk responds."})
 	StateDamaged = declare(Kind{"state_damaged", Error, OperatorOnly, true, "disk", "Damaged files",
 		"Stop the server and check its data directory; its log names the files."})
 	ClockLeapt = declare(Kind{"clock_leapt", Error, AllAccounts, true, "clock", "Clock has jumped",

@@ -59,6 +59,29 @@ func TestClusterReportsWhatTheNextFailureWouldBreak(t *testing.T) {
 	c.awaitReport("status --json", "two_voters", "!node_unreachable")
 }
 
+func TestFollowerThatCannotConnectToLeaderIsNotReady(t *testing.T) {
+	t.Parallel()
+	c := newTestCluster(t, 3)
+	links := peerlink.Relay(t, c.Nodes)
+	c.start()
+	defer c.logsOnFailure()
+	follower := c.others(c.leader())[0]
+	awaitResponse := func(path string, status int, text string) {
+		t.Helper()
+		until(t, fmt.Sprintf("%s returns %d with %q", path, status, text), func() (bool, string) {
+			got, body := follower.request("GET", path, "", "")
+			return got == status && strings.Contains(body, text), body
+		})
+	}
+	for _, other := range c.others(follower) { // a busy machine may cause an election
+		links.Cut(follower.Server, other.Server)
+	}
+	awaitResponse("/readyz", 503, "cannot connect to the leader")
+	awaitResponse("/metrics", 200, "\nharepost_accepting_sends 0\n")
+	links.Mend()
+	awaitResponse("/readyz", 200, `"accepting_sends":true`)
+}
+
 func TestClusterFindsDifferentSettingsBeforeAnElection(t *testing.T) {
 	t.Parallel()
 	c := newTestCluster(t, 3)

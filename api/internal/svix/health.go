@@ -18,8 +18,9 @@ func (a *API) serverRoutes() []rest.Route {
 		}},
 		{Method: "GET", Path: "/health", Scope: web.NoScope, Handler: a.health, Flags: web.Local | web.Probe, Doc: web.Doc{
 			ID: "health", Tag: "Server", Summary: "Check that the node is ready",
-			Description: "The node that gets the request responds; it is not forwarded to the leader.",
-			Out:         web.Out(200, "Health", "The node is ready."), Responses: []string{"Unhealthy"},
+			Description: "The node that gets the request responds; it is not forwarded to the leader. The check is the same as " +
+				"that of /readyz, so it also fails while the node's disk hangs.",
+			Out: web.Out(200, "Health", "The node is ready."), Responses: []string{"Unhealthy"},
 		}},
 		{Method: "GET", Path: "/health/ping", Scope: web.NoScope, Handler: noContent, Flags: web.Local | web.Probe, Doc: web.Doc{
 			ID: "ping", Tag: "Server", Summary: "Check that the process is alive",

@@ -25,6 +25,9 @@ type Private struct {
 	Polls   *polls.Service
 	Stats   *stats.Collector
 
+	// IsDiskStalled reports whether a write or a sync of this node's log hangs.
+	IsDiskStalled func() bool
+
 	// NeedsApproval reports whether an endpoint is restricted only because all endpoints are.
 	NeedsApproval func(account.ID, *fanout.Endpoint) bool
 	// UnrestrictedReporter returns the reporter for a server that lets endpoints reach these private ranges.

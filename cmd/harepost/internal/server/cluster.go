@@ -38,6 +38,7 @@ type clusterNode struct {
 	members  *raftstore.Membership
 	node     *raftstore.Node
 	adapter  api.Cluster
+	link     leaderLink
 
 	stopped chan error                              // receives the reason if the cluster rejects this node; capacity 1
 	peers   atomic.Pointer[fasthttp.RequestHandler] // nil until the API is created

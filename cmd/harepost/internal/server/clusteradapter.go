@@ -40,6 +40,7 @@ type clusterAdapter struct {
 
 	transferable func(id string) error
 	brokenLinks  func() [][2]string
+	isLinkBroken func(term uint64) bool
 }
 
 // Reign implements api.Cluster.
@@ -80,6 +81,9 @@ func (d *clusterAdapter) Ask(ctx context.Context, id string, req *fasthttp.Reque
 	}
 	return fmt.Errorf("%w: %w", api.ErrUnanswered, err)
 }
+
+// CannotConnectToLeader implements the optional method of api.Cluster.
+func (d *clusterAdapter) CannotConnectToLeader(term uint64) bool { return d.isLinkBroken(term) }
 
 // Standing implements api.Cluster.
 func (d *clusterAdapter) Standing() api.Standing {

@@ -92,7 +92,7 @@ func (c *clusterNode) open(ctx context.Context, srv *Server) (err error) {
 	address := c.layer.Addr().String()
 	c.client = raftstore.NewInternalClient(c.layer, raftstore.InternalClientOptions{})
 	c.members, err = raftstore.NewMembership(raftstore.MembershipOptions{
-		FS: osfile.FS, Dir: cfg.DataDir, Identity: c.identity, Caller: raftstore.NewCaller(c.client.Do),
+		FS: osfile.FS, Dir: cfg.DataDir, Identity: c.identity, Caller: raftstore.NewCaller(c.link.observe(c.client.Do)),
 		Address: address, API: srv.advertisedAPI(), Version: version.Read().Version,
 		Join: cfg.Join, Expect: cfg.BootstrapExpect, Token: cfg.joinToken,
 		Stopped: func(err error) { c.stopped <- err },
@@ -132,6 +132,7 @@ func (c *clusterNode) open(ctx context.Context, srv *Server) (err error) {
 		},
 		Logger: log,
 	})
+	c.link.status, c.link.dial, c.link.log = c.node.Status, c.layer.DialHTTP, log
 	c.adapter = c.newAdapter(cfg.NodeID)
 	return nil
 }
@@ -186,6 +187,7 @@ func (c *clusterNode) newAdapter(nodeID string) *clusterAdapter {
 
 		transferable: c.members.Transferable,
 		brokenLinks:  c.members.BrokenLinks,
+		isLinkBroken: c.link.isBroken,
 	}
 }
 

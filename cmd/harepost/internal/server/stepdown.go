@@ -24,15 +24,16 @@ const (
 	outageTransferNotice   = time.Hour        // how long the former leader reports its transfer
 )
 
-// monitorNode starts a goroutine that warns of expiring certificates and makes an unfit leader
-// step down. A leader with a full disk would refuse sends that other nodes could accept. stop is
-// idempotent.
+// monitorNode starts goroutines that check the link to the leader, warn of expiring certificates and
+// make an unfit leader step down. A leader with a full disk would refuse sends that other nodes could
+// accept. stop is idempotent.
 func (srv *Server) monitorNode() (stop func()) {
 	if srv.cluster == nil {
 		return func() {}
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
+	running.Go(func() { srv.cluster.link.run(ctx) })
 	running.Go(func() {
 		ticker := time.NewTicker(monitorInterval)
 		defer ticker.Stop()
@@ -69,6 +70,8 @@ func (srv *Server) stepDownIfUnfit(ctx context.Context, now time.Time) bool {
 	switch {
 	case srv.engine.DamagedFiles() > 0:
 		srv.stepDown(ctx, "", "state is damaged", "remove the node, and let it join with an empty directory")
+	case private.Of(srv.engine).IsDiskStalled():
+		srv.stepDown(ctx, "", "disk does not respond", "check the disk")
 	case errors.Is(srv.engine.Ready(), engine.ErrOverloaded):
 		srv.stepDown(ctx, "", "disk is full", "free some space")
 	default:
