@@ -54,3 +54,14 @@ func TestStatsOnAFollowerHaveTheLeadersViewOfTheCluster(t *testing.T) {
 		t.Errorf("an account sees the cluster: %v", got)
 	}
 }
+
+func TestRankingsAreCountedSinceTheSameTimeAsTheStats(t *testing.T) {
+	t.Parallel()
+	s, key := startWithoutBreakers(t)
+	want := s.do("GET", "/v1/stats", key, "").want(200)["counted_since"]
+	for _, path := range []string{"/v1/top/applications", "/v1/top/failing-endpoints", "/v1/top/failing-endpoints?all=true"} {
+		if got := s.do("GET", path, key, "").want(200)["counted_since"]; got != want {
+			t.Errorf("%s is counted since %v, want %v", path, got, want)
+		}
+	}
+}

@@ -42,7 +42,8 @@ func (h *Handlers) listAllFailingEndpoints(c *web.Call) error {
 	if err != nil {
 		return err
 	}
-	end := topEndJSON{Exact: true, Complete: true, NextCursor: next}
+	since := private.Of(h.Engine).Stats.Report(c.Account).CountedSince
+	end := topEndJSON{Exact: true, Complete: true, CountedSince: since, NextCursor: next}
 	return writeList(c, jsonenc.Each(page, showFailedEndpoint), end, &q.warnings)
 }
 
