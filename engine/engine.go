@@ -59,7 +59,8 @@ type Engine struct {
 	log  Log
 	run  *runner.Runner
 
-	current atomic.Pointer[state.State] // see state
+	current      atomic.Pointer[state.State] // see state
+	preparedTerm atomic.Uint64               // the last term for which Lead has returned
 
 	logDisk   logDisk
 	usage     atomic.Pointer[DiskUsage] // the last measurement

@@ -28,6 +28,7 @@ func (m machine) Commit(batch []Committed) {
 
 // Lead implements Machine.
 func (m machine) Lead(term uint64) error {
+	defer m.preparedTerm.Store(term)
 	err := m.commits.between(func() error {
 		// A damaged record does not prevent a start, and the backups report it.
 		if storeID, _ := catalog.ReadStoreID(m.state()); storeID != "" && m.opts.HasSuccessor != nil {

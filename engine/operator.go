@@ -30,6 +30,9 @@ var eventPolicy = Policy{
 
 // sendEvent is the events.SendFunc.
 func (e *Engine) sendEvent(ctx context.Context, body []byte, labels ...string) error {
+	if e.preparedTerm.Load() != e.core.Term() {
+		return ErrNotLeader // the event waits until the operator's account and its data key exist
+	}
 	_, err := e.acceptEvent(ctx, body, eventPolicy, labels)
 	return err
 }

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
 	"github.com/harepost/harepost/client/webhook"
 )
@@ -315,6 +316,32 @@ func TestOperatorAccount(t *testing.T) {
 	if kept := open(EventOptions{}); kept != operatorSecret {
 		t.Errorf("secret %q without the flag", kept)
 	}
+}
+
+// The first start with a target for events looks for events while it creates the operator's account.
+func TestEventWaitsForTheOperatorsAccount(t *testing.T) {
+	t.Parallel()
+	box := newMailbox(t)
+	simulate(t, func(t *testing.T) {
+		fs := vfs.NewMem()
+		before := openEngine(t, testOptions(t, fs))
+		newAccount(t, before)
+		closeEngine(t, before)
+		slowSyncs := errorfs.InjectorFunc(func(op errorfs.Op) error {
+			if op.Kind == errorfs.OpFileSyncData && !strings.Contains(op.Path, "state") {
+				time.Sleep(3 * time.Second)
+			}
+			return nil
+		})
+		w := watch(t, box, func(o *Options) {
+			o.FS = errorfs.Wrap(fs, slowSyncs)
+			o.Now = func() time.Time { return time.Now().Add(-time.Hour).Round(0) } // so clock.leapt is due at the start
+		})
+		awaitCondition(t, "the event", func() bool { return len(box.of("clock.leapt")) > 0 || w.log.count("cannot be sent") > 0 })
+		if w.log.count("cannot be sent") > 0 {
+			t.Error("the event was dropped")
+		}
+	})
 }
 
 func TestOperatorKeysEndWithAdminToken(t *testing.T) {
