@@ -253,7 +253,7 @@ model: ## check the scheduler and its wheel against their models for STEPS=10000
 	HAREPOST_SCHEDULER_STEPS=$(STEPS) HAREPOST_WHEEL_STEPS=$(STEPS) go test -count=1 -timeout 0 -v -run 'AtLength' $(TESTFLAGS) ./scheduler/...
 
 .PHONY: delivery-model
-delivery-model: program ## play N=1000 random scripts of sends, messages and faults, and compare all views with a ledger
+delivery-model: program ## play N=1000 random scripts of sends, messages and faults, and compare all views with a ledger; then N on a server that drops old data
 	go test -count=1 -timeout 0 -v $(TESTFLAGS) ./test/model -rapid.checks=$(call GIVEN,N,1000)
 
 bench: build ## compare throughput with a log-only and a stateless forwarder; bin/harepost bench has more scenarios

@@ -14,12 +14,12 @@ import (
 )
 
 // An action is one kind of step. It does nothing if it finds no subject.
-type action struct {
+type action[W any] struct {
 	weight int
-	do     func(*world, *rand.Rand)
+	do     func(W, *rand.Rand)
 }
 
-var actions = []action{
+var actions = []action[*world]{
 	{4, (*world).send},
 	{4, (*world).enqueue},
 	{3, (*world).sendInOrder},
@@ -49,7 +49,8 @@ var actions = []action{
 	{3, (*world).cutPower},
 }
 
-func (w *world) act(rng *rand.Rand) {
+// act runs one of the actions.
+func act[W any](w W, actions []action[W], rng *rand.Rand) {
 	var total int
 	for _, a := range actions {
 		total += a.weight
@@ -89,9 +90,13 @@ func (w *world) pickEntry(rng *rand.Rand, suits func(*entry) bool) *entry {
 
 // created is the response to a request that creates something.
 type created struct {
-	ID      string `json:"id"`
-	QueueID string `json:"queue_id"`
-	JobID   string `json:"job_id"`
+	ID        string `json:"id"`
+	QueueID   string `json:"queue_id"`
+	JobID     string `json:"job_id"`
+	AccountID string `json:"account_id"`
+	Key       string `json:"api_key"`
+	Token     string `json:"token"`
+	URL       string `json:"url"`
 }
 
 func (w *world) send(rng *rand.Rand) { w.sendWith(rng, nil, nil) }
@@ -384,6 +389,7 @@ func (w *world) cutPower(rng *rand.Rand) {
 		e.health.fails = false
 	}
 	s := w.server
+	w.checkErrors(s)
 	w.server, w.inFlight = nil, nil
 	w.must(s.kill())
 	w.startServer()

@@ -8,6 +8,9 @@ import (
 const (
 	day = 24 * time.Hour
 
+	// clockError is logged after a leap.
+	clockError = "the clock has jumped"
+
 	// maxLeapTime is when a wrong clock is corrected. With the longest step, it stays below an hour.
 	maxLeapTime = 30 * time.Minute
 
@@ -19,7 +22,9 @@ const (
 )
 
 // systemTime returns the time of the server's clock, which may be wrong. time.Now is the true time.
-func (w *world) systemTime() time.Time { return time.Now().Round(0).Add(time.Duration(w.leap.Load())) }
+func (w *world) systemTime() time.Time {
+	return time.Now().Round(0).Add(time.Duration(w.leap.Load() + w.skipped.Load()))
+}
 
 func (w *world) isAhead() bool { return w.leap.Load() > 0 }
 
@@ -43,6 +48,7 @@ func (w *world) correctClock(after time.Duration) {
 func (w *world) setLeap(leap time.Duration) {
 	w.logf("the clock is off by %v", leap)
 	w.leap.Store(int64(leap))
+	w.causedErrors = append(w.causedErrors, clockError)
 	w.leaptAt, w.misdated = time.Now(), w.misdated || leap > 0
 	for _, d := range w.entries {
 		d.due, d.checked = time.Time{}, ""

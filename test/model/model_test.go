@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"os"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -19,15 +20,12 @@ import (
 	"github.com/harepost/harepost/test/must"
 )
 
-// TestMain plays 40 scripts without -short, unless -rapid.checks is given. That is twice as many as
-// with -short; `make delivery-model` plays more.
+// hasChecksFlag is true if -rapid.checks is given, as by `make delivery-model`.
+var hasChecksFlag bool
+
 func TestMain(m *testing.M) {
 	flag.Parse()
-	given := false
-	flag.Visit(func(f *flag.Flag) { given = given || f.Name == "rapid.checks" })
-	if !given && !testing.Short() {
-		_ = flag.Set("rapid.checks", "40") // a valid number
-	}
+	flag.Visit(func(f *flag.Flag) { hasChecksFlag = hasChecksFlag || f.Name == "rapid.checks" })
 	m.Run()
 }
 
@@ -36,6 +34,10 @@ type script struct {
 	Config config
 	Seed   uint64
 	Steps  [][]uint64 // each seeds one action; the groups let rapid shrink a long script to nothing
+
+	// Only for a run that grows old.
+	Limits   limits   `json:",omitzero"`
+	OldSteps []uint64 `json:",omitzero"`
 }
 
 var scripts = rapid.Custom(func(t *rapid.T) script {
@@ -55,10 +57,27 @@ var scripts = rapid.Custom(func(t *rapid.T) script {
 const scriptVariable = "HAREPOST_MODEL_SCRIPT"
 
 func TestEveryDeliveryArrivesOrVisiblyFailsAndAllViewsAgree(t *testing.T) {
+	checkScripts(t, scripts, 20)
+}
+
+func TestServerThatDropsDataKeepsItsInvariants(t *testing.T) {
+	checkScripts(t, oldScripts, 6)
+}
+
+// checkScripts plays n random scripts with -short and otherwise twice as many, unless -rapid.checks
+// or scriptVariable is set.
+func checkScripts(t *testing.T, scripts *rapid.Generator[script], n int) {
+	if !hasChecksFlag {
+		checks := 2 * n
+		if testing.Short() {
+			checks = 5 * n // rapid then plays a fifth
+		}
+		must.NoError(t, flag.Set("rapid.checks", strconv.Itoa(checks)))
+	}
 	var shortest *world // of the failed runs
 	checked := make(map[string]int)
 	defer func() {
-		t.Logf("compared with the ledger: %v", checked)
+		t.Logf("checked: %v", checked)
 		if shortest != nil {
 			t.Logf("the shortest failed run, with times in seconds:\n%s", strings.Join(shortest.journal, "\n"))
 			t.Logf("to play it again:\n%s='%s' go test ./test/model -run %s", scriptVariable, shortest.script.encode(t), t.Name())
@@ -127,13 +146,27 @@ func (w *world) play() {
 	}
 	w.createMessage(setup)
 	w.step(func() {})
-	repeats := make(map[uint64]uint64) // rapid draws small numbers again and again
-	for _, seed := range slices.Concat(s.Steps...) {
+	for _, rng := range s.sources(slices.Concat(s.Steps...)) {
 		w.correctClock(maxLeapTime)
-		repeats[seed]++
-		w.step(func() { w.act(rand.New(rand.NewPCG(s.Seed+repeats[seed], seed))) })
+		w.step(func() { act(w, actions, rng) })
 	}
-	w.finish()
+	if s.Limits == (limits{}) {
+		w.finish()
+	} else {
+		w.growOld(setup)
+	}
+	w.stopServer()
+	w.must(verifyState(w.fs))
+}
+
+// sources returns a source of randomness for each step.
+func (s script) sources(steps []uint64) (sources []*rand.Rand) {
+	repeats := make(map[uint64]uint64) // rapid draws small numbers again and again
+	for _, seed := range steps {
+		repeats[seed]++
+		sources = append(sources, rand.New(rand.NewPCG(s.Seed+repeats[seed], seed)))
+	}
+	return sources
 }
 
 // step runs an action, and checks the views after it.
@@ -197,8 +230,6 @@ func (w *world) finish() {
 			w.failf("%s has not arrived, although its failure was recovered or replayed", d.name)
 		}
 	}
-	w.stopServer()
-	w.must(verifyState(w.fs))
 }
 
 // sendFailuresAgain recovers an endpoint. A recovery misses what a clock that was ahead has dated,

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net"
 	"slices"
 	"strings"
 	"sync"
@@ -25,6 +26,8 @@ import (
 var retrySchedule = []time.Duration{5 * time.Second, 10 * time.Second, 30 * time.Second, time.Minute}
 
 const (
+	adminToken = "the-admin-token-of-the-model-test"
+
 	disableAfter = 10 * time.Minute
 
 	// reportFailuresAfter is how long an endpoint may fail before an operational webhook says so.
@@ -47,7 +50,7 @@ type server struct {
 	errors  errorLog
 }
 
-// An errorLog collects the errors that a server logs, except those about the clock.
+// An errorLog collects the errors that a server logs, and any other line with an unset time.
 type errorLog struct {
 	mu    sync.Mutex
 	lines []string
@@ -56,21 +59,25 @@ type errorLog struct {
 func (l *errorLog) Write(line []byte) (int, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if !bytes.Contains(line, []byte("the clock has jumped")) {
+	if bytes.Contains(line, []byte("level=ERROR")) || findUnsetTime(line) != "" {
 		l.lines = append(l.lines, string(line))
 	}
 	return len(line), nil
 }
 
-func (l *errorLog) String() string {
+// except returns the lines whose message begins with none of the texts.
+func (l *errorLog) except(messages []string) string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return strings.Join(l.lines, "")
+	return strings.Join(slices.DeleteFunc(slices.Clone(l.lines), func(line string) bool {
+		return slices.ContainsFunc(messages, func(m string) bool { return strings.Contains(line, `level=ERROR msg="`+m) })
+	}), "")
 }
 
-func startServer(c config, fs vfs.FS, now func() time.Time) (s *server, err error) {
+// startServer starts a server. adjust may be nil, or changes the options.
+func startServer(c config, fs vfs.FS, now func() time.Time, adjust func(*engine.Options)) (s *server, err error) {
 	s = &server{network: newNetwork(now)}
-	logger := slog.New(slog.NewTextHandler(&s.errors, &slog.HandlerOptions{Level: slog.LevelError}))
+	logger := slog.New(slog.NewTextHandler(&s.errors, nil))
 	o := engine.Options{
 		FS: fs, Now: now, Transport: s.network, Logger: logger,
 		BreakerFailures: c.BreakerFailures,
@@ -78,6 +85,9 @@ func startServer(c config, fs vfs.FS, now func() time.Time) (s *server, err erro
 		State:           state.Options{CacheBytes: 1 << 20, MemTableBytes: 256 << 10, YoungDeliveries: c.InMemory},
 		FanOut:          engine.FanOutOptions{RetrySchedule: retrySchedule, DisableAfter: disableAfter},
 		Failed:          func(err error) { logger.Error("the engine failed", "error", err) },
+	}
+	if adjust != nil {
+		adjust(&o)
 	}
 	if c.Encrypted {
 		line, err := seal.NewKeyLine(strings.NewReader(strings.Repeat("k", 64)), "model")
@@ -91,7 +101,7 @@ func startServer(c config, fs vfs.FS, now func() time.Time) (s *server, err erro
 	if s.engine, err = engine.Open("data", o); err != nil {
 		return nil, err
 	}
-	if s.api, err = api.New(s.engine, api.Options{OpenSignup: true, TrustedAccounts: true, Logger: logger}); err != nil {
+	if s.api, err = api.New(s.engine, api.Options{AdminToken: adminToken, OpenSignup: true, TrustedAccounts: true, Logger: logger}); err != nil {
 		return nil, errors.Join(err, s.engine.Close())
 	}
 	return s, nil
@@ -126,13 +136,25 @@ func verifyState(fs vfs.FS) error {
 // object is a JSON object in a request.
 type object = map[string]any
 
-// call makes an API request that must get one of the statuses, and returns the response.
+// call makes an API request that must get one of the statuses, and returns the response's body.
 func (w *world) call(method, path string, body object, want ...int) []byte {
-	var req fasthttp.Request
+	res := w.request(w.key, method, path, body)
+	if got := res.StatusCode(); !slices.Contains(want, got) {
+		w.checkErrors(w.server) // the log has the reason for a 500
+		w.failf("%s %s: status %d, want %v: %s", method, path, got, want, res.Body())
+	}
+	return res.Body()
+}
+
+// request makes an API request with a token, which may be empty.
+func (w *world) request(token, method, path string, body object) *fasthttp.Response {
+	var ctx fasthttp.RequestCtx
+	ctx.Init2(noConn{}, nil, false)
+	req := &ctx.Request
 	req.Header.SetMethod(method)
 	req.SetRequestURI("http://harepost" + path)
-	if w.key != "" {
-		req.Header.Set("Authorization", "Bearer "+w.key)
+	if token != "" {
+		req.Header.Set("Authorization", "Bearer "+token)
 	}
 	if body != nil {
 		text, err := json.Marshal(body)
@@ -140,14 +162,16 @@ func (w *world) call(method, path string, body object, want ...int) []byte {
 		req.Header.SetContentType("application/json")
 		req.SetBody(text)
 	}
-	var ctx fasthttp.RequestCtx
-	ctx.Init(&req, nil, nil)
 	w.server.api.Handler()(&ctx)
-	if got := ctx.Response.StatusCode(); !slices.Contains(want, got) {
-		w.failf("%s %s: status %d, want %v: %s", method, path, got, want, ctx.Response.Body())
-	}
-	return ctx.Response.Body()
+	return &ctx.Response
 }
+
+// A noConn has the methods of a connection that handlers call. A socket would stop the bubble's clock.
+type noConn struct{ net.Conn }
+
+func (noConn) LocalAddr() net.Addr              { return &net.TCPAddr{} }
+func (noConn) RemoteAddr() net.Addr             { return &net.TCPAddr{} }
+func (noConn) SetWriteDeadline(time.Time) error { return nil }
 
 func decode[T any](w *world, text []byte) (v T) {
 	w.must(json.Unmarshal(text, &v))

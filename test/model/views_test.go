@@ -95,8 +95,9 @@ func (w *world) checkViews(all bool) {
 }
 
 func (w *world) checkErrors(s *server) {
-	if logged := s.errors.String(); logged != "" {
-		w.failf("the server logged errors:\n%s", logged)
+	if logged := s.errors.except(w.causedErrors); logged != "" {
+		w.logf("%s", logged) // not in the failure, whose text must repeat
+		w.failf("the server logged an error without a cause, or an unset time")
 	}
 }
 

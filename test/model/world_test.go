@@ -12,6 +12,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"pgregory.net/rapid"
+
+	"github.com/harepost/harepost/engine"
 )
 
 const (
@@ -33,12 +35,18 @@ type world struct {
 	names   []string       // pairs of an id and its name in failures
 	checked map[string]int // how often each verdict and each required kind was compared, in all runs
 
-	fs     *vfs.MemFS
-	server *server // nil while it is stopped
-	key    string
+	fs        *vfs.MemFS
+	server    *server // nil while it is stopped
+	key       string
+	accountID string
+
+	adjust       func(*engine.Options) // see startServer
+	onRequest    func(*request)        // plays the receivers
+	causedErrors []string              // the starts of the logged errors that the script has caused
 
 	start    time.Time
 	leap     atomic.Int64 // how far the system clock is ahead, as a time.Duration
+	skipped  atomic.Int64 // see oldWorld.age
 	leaptAt  time.Time    // true time of the last leap
 	misdated bool         // the clock has been ahead, so some data has a date in the future
 	inFlight []*request
@@ -67,10 +75,10 @@ func (w *world) open() {
 	for _, name := range []string{"a", "b", "c"} {
 		w.hosts = append(w.hosts, &host{name: name + ".example.com", behavior: http.StatusOK})
 	}
+	w.onRequest = w.receive
 	w.startServer()
-	w.key = decode[struct {
-		Key string `json:"api_key"`
-	}](w, w.call("POST", "/v1/accounts", object{"name": "company"}, 201)).Key
+	account := decode[created](w, w.call("POST", "/v1/accounts", object{"name": "company"}, 201))
+	w.key, w.accountID = account.Key, account.AccountID
 	for _, name := range eventTypes {
 		w.call("POST", "/api/v1/event-type", object{"name": name, "description": name}, 201)
 	}
@@ -79,7 +87,7 @@ func (w *world) open() {
 }
 
 func (w *world) startServer() {
-	s, err := startServer(w.script.Config, w.fs, w.systemTime)
+	s, err := startServer(w.script.Config, w.fs, w.systemTime, w.adjust)
 	w.must(err)
 	w.server = s
 	for _, e := range w.endpoints {
@@ -168,7 +176,7 @@ func (w *world) receiveAll(started ...*request) (found bool) {
 		}
 		slices.SortFunc(started, func(a, b *request) int { return cmp.Compare(a.deliveryID, b.deliveryID) })
 		for _, r := range started {
-			w.receive(r)
+			w.onRequest(r)
 			synctest.Wait()
 		}
 		started, found = nil, true
