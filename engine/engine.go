@@ -147,7 +147,7 @@ func Open(dir string, o Options) (*Engine, error) {
 	}
 	e.addTasks()
 	e.space.Init(e.state()) // the first periodic check is a second away
-	e.measureUsage(e.state())
+	_ = e.measureUsage(e.state())
 	close(e.started)
 	e.commits.start()
 	e.run.Start()

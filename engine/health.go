@@ -8,6 +8,7 @@ import (
 
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/state"
+	"github.com/harepost/harepost/internal/panics"
 )
 
 var errDiskStalled = fmt.Errorf("%w: the disk does not respond", ErrOverloaded)
@@ -122,7 +123,7 @@ func (e *Engine) DiskUsage() (DiskUsage, error) {
 	select {
 	case e.measuring <- struct{}{}:
 		go func() { // Close waits for the read
-			measured <- e.core.Read(func(st *state.State) error { e.measureUsage(st); return nil })
+			measured <- panics.Catch(func() error { return e.core.Read(e.measureUsage) })
 			<-e.measuring
 		}()
 		select {
@@ -137,7 +138,8 @@ func (e *Engine) DiskUsage() (DiskUsage, error) {
 	return *e.usage.Load(), nil
 }
 
-func (e *Engine) measureUsage(st *state.State) {
+// measureUsage stores the result of DiskUsage. It always returns nil, and has the form that core.Read takes.
+func (e *Engine) measureUsage(st *state.State) error {
 	u := DiskUsage{
 		DataBytes: e.quota.DataBytes(st), LimitBytes: e.opts.MaxDataBytes, FreeBytes: -1, TotalBytes: -1,
 		Full: e.core.Space.IsFull(),
@@ -146,4 +148,5 @@ func (e *Engine) measureUsage(st *state.State) {
 		u.FreeBytes, u.TotalBytes = int64(disk.AvailBytes), int64(disk.TotalBytes)
 	}
 	e.usage.Store(&u)
+	return nil
 }
