@@ -2,8 +2,12 @@ package api
 
 import (
 	"bytes"
+	"strings"
 
+	"github.com/valyala/fasthttp"
 	"golang.org/x/net/http/httpguts"
+
+	"github.com/harepost/harepost/api/internal/problem"
 )
 
 // tokenBytes marks the bytes that are allowed in a header name.
@@ -18,6 +22,37 @@ var tokenBytes = func() (table [256]bool) {
 // proxy does not, and so would let //console/metrics?:// pass as a path below /console.
 func ambiguousTarget(target []byte) bool {
 	return bytes.HasPrefix(target, []byte("//")) && bytes.Contains(target, []byte("://"))
+}
+
+// errPathLeavesAPI is the response to a path for which leavesAPI is true.
+var errPathLeavesAPI = &problem.Problem{
+	Status:  fasthttp.StatusBadRequest,
+	Message: "invalid path",
+	Detail:  `its ".." segments, encoded or not, lead out of this API, so a proxy could take it for another path: remove them`,
+}
+
+var dotsAndSlashes = strings.NewReplacer("%2e", ".", "%2E", ".", "%2f", "/", "%2F", "/")
+
+// leavesAPI reports whether normalising a path would climb out of the API at root, even for a moment.
+// A proxy such as nginx chooses its rule by the decoded and normalised path, but forwards the raw one.
+// It would so let /v1/x/..%2f..%2fin pass as a public path. Without a root, the API is the first segment.
+func leavesAPI(root string, path []byte) bool {
+	if bytes.IndexByte(path, '%') < 0 && !bytes.Contains(path, []byte("..")) {
+		return false
+	}
+	depth, rootDepth := 0, max(strings.Count(root, "/"), 1)
+	for segment := range strings.SplitSeq(dotsAndSlashes.Replace(string(path)), "/") {
+		switch segment {
+		case "", ".":
+		case "..":
+			if depth--; depth < rootDepth {
+				return true
+			}
+		default:
+			depth++
+		}
+	}
+	return false
 }
 
 // ambiguousHead reports whether a proxy could parse the raw headers differently: they have a folded

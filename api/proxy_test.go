@@ -156,7 +156,7 @@ func TestProxyIsTransparent(t *testing.T) {
 func TestProxyForwardsRequestTargetUnchanged(t *testing.T) {
 	t.Parallel()
 	_, follower, _, p := startPair(t)
-	const path = "/v1/deliveries/..%2F..%2Finternal%2Fv1%2Fwho"
+	const path = "/v1/deliveries/..%2Finternal%2Fv1%2Fwho"
 	for _, request := range []string{
 		"GET " + path + " HTTP/1.1\r\nHost: x\r\n\r\n",
 		"GET " + path + " HTTP/1.1\r\nHost: x\r\nX-Harepost-Handed-On:\r\nConnection: X-Harepost-Handed-On\r\n\r\n",

@@ -313,3 +313,37 @@ func TestHealth(t *testing.T) {
 	s.do("GET", "/readyz", "", "").refused(503, "closed")
 	s.do("GET", "/healthz", "", "").want(200)
 }
+
+func TestPathThatLeavesItsAPIIsRefused(t *testing.T) {
+	t.Parallel()
+	s := startServer(t, Options{PublicURL: "https://example.com/hooks"}, nil)
+	key := s.trustedKey()
+	s.do("POST", "/api/v1/app", key, `{"name":"Acme","uid":"acme"}`).want(201)
+	const body = `{"url":"https://example.com/hook"}`
+	request := func(method, path string) string {
+		return s.raw(fmt.Sprintf("%s %s HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer %s\r\nContent-Length: %d\r\nConnection: close\r\n\r\n%s",
+			method, path, key, len(body), body))
+	}
+	for _, line := range []string{
+		"PUT /v1/fan-out/app/acme/endpoint/..%2f..%2f..%2f..%2f..%2fin",
+		"PUT /hooks/api/v1/app/acme/endpoint/%2e%2E%2F.%2e%2f..%2f..%2f..%2f..%2fhooks%2fin",
+		"PUT /api/v1/app/acme/endpoint/..%2f..%2f..%2f..%2f..%2fin%2f%2f..%2fapi%2fv1", // if the proxy merges no slashes
+		"DELETE /v1/queues/..%2f..%2fin",
+		"POST /v2/publish/https://example.com/../../../../in",
+		"GET /console/x/../../in",
+	} {
+		method, path, _ := strings.Cut(line, " ")
+		if got := request(method, path); !strings.HasPrefix(got, "HTTP/1.1 400") || !strings.Contains(got, "lead out of this API") {
+			t.Errorf("%s: %s", line, got)
+		}
+	}
+	if endpoints := s.do("GET", "/api/v1/app/acme/endpoint", key, "").want(200)["data"].([]any); len(endpoints) != 0 {
+		t.Errorf("the refused requests have created %v", endpoints)
+	}
+	for _, line := range []string{"PUT /api/v1/app/acme/endpoint/a..b", "POST /v2/publish/https://example.com/a/../b?to=../../../.."} {
+		method, path, _ := strings.Cut(line, " ")
+		if got := request(method, path); !strings.HasPrefix(got, "HTTP/1.1 20") {
+			t.Errorf("%s: %s", line, got)
+		}
+	}
+}

@@ -87,6 +87,9 @@ func isProbe(r *web.Resource) bool { return r != nil && r.Flags&web.Probe != 0 }
 // dispatch checks a call and runs its handler. It converts a panic to an error.
 func (s *Server) dispatch(c *web.Call) (err error) {
 	defer panics.Recover(&err)
+	if c.Resource != nil && leavesAPI(c.Dialect.Root, c.HTTP.URI().PathOriginal()) {
+		return errPathLeavesAPI
+	}
 	if c.Dialect.Begin != nil {
 		if done, err := c.Dialect.Begin(c); done {
 			return err

@@ -66,7 +66,7 @@ func TestClientsCannotReachInternalRoutes(t *testing.T) {
 				}
 				// 503: there was no leader for a moment.
 				status := strings.SplitN(string(response)+"  ", " ", 3)[1]
-				if !slices.Contains([]string{"401", "404", "405", "503"}, status) || strings.Contains(string(response), "lives") {
+				if !slices.Contains([]string{"400", "401", "404", "405", "503"}, status) || strings.Contains(string(response), "lives") {
 					t.Errorf("%s: %q of %s gets\n%s", n.ID, head, target, response)
 				}
 			}
