@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/test/harnesstest"
+	"github.com/harepost/harepost/test/must"
 	"github.com/harepost/harepost/transport"
 )
 
@@ -37,7 +39,7 @@ func TestTrustedAccountSendsToPrivateTargetsWithoutDomains(t *testing.T) {
 	}
 	// An untrusted account cannot use these targets.
 	other := s.account()
-	s.do("POST", "/v1/send", other, `{"target":"https://orders`+port+`/hook"}`).refused(400, "single label")
+	s.do("POST", "/v1/send", other, `{"target":"https://orders`+port+`/hook"}`).refused(400, "single label", "accounts set ACCOUNT --trusted", "--egress-allow")
 	s.do("POST", "/v1/send", other, `{"target":"`+r.url+`/hook"}`).refused(400, "IP address")
 	s.do("POST", "/v1/send", other, `{"target":"http://hooks.example.com`+port+`/hook"}`).refused(400, "only https")
 	s.do("POST", "/v1/send", other, `{"target":"https://db.internal`+port+`/hook"}`).refused(403, "Verify db.internal")
@@ -49,7 +51,7 @@ func TestTrustedAccountLearnsWhichAddressWasRefused(t *testing.T) {
 	key := s.trustedKey()
 	s.setName("app.internal", "A", "10.1.2.3")
 	s.do("POST", "/v1/send", key, `{"target":"http://app.internal/"}`).refused(400, "app.internal", "10.1.2.3", "--egress-allow 127.0.0.0/8,10.0.0.0/8")
-	s.do("POST", "/v1/send", key, `{"target":"http://169.254.169.254/latest"}`).refused(400, "--egress-allow 127.0.0.0/8,169.254.169.254/32")
+	s.do("POST", "/v1/send", key, `{"target":"http://169.254.169.254/latest"}`).refused(400, "link-local")
 	if log := s.log.String(); strings.Count(log, "SSRF protection refused") != 2 || !strings.Contains(log, "10.1.2.3") {
 		t.Errorf("logged: %s", log)
 	}
@@ -130,4 +132,26 @@ func TestPrivateDomainsFollowTheAddressGuard(t *testing.T) {
 
 	s = startServer(t, Options{}, nil)
 	s.do("POST", "/v1/domains", s.account(), `{"domain":"shop.internal"}`).want(201)
+}
+
+// Without any allowed range, the server does not otherwise resolve private names.
+func TestTrustedAccountLearnsTheRangeOfAPrivateName(t *testing.T) {
+	t.Parallel()
+	names := harnesstest.NameServer(t)
+	strict, err := transport.New(transport.Options{Resolver: names.Addr()})
+	must.NoError(t, err)
+	t.Cleanup(strict.Close)
+	s := startServer(t, Options{}, func(o *engine.Options) { o.Transport = strict })
+	s.names = names
+	s.setName("app", "A", "172.18.0.3")
+	s.setName("metadata", "A", "169.254.169.254")
+	key := s.trustedKey()
+	s.do("POST", "/v1/send", key, `{"target":"http://app:3000"}`).refused(400, "172.18.0.3", "--egress-allow 172.16.0.0/12")
+	s.do("POST", "/v1/send", key, `{"target":"http://unknown:3000"}`).refused(400, "is a private name")
+	if a := s.do("POST", "/v1/send", key, `{"target":"http://metadata/"}`); a.status != 400 || strings.Contains(a.body, "--egress-allow") {
+		t.Errorf("a link-local name: %d %s", a.status, a.body)
+	}
+	if a := s.do("POST", "/v1/send", s.account(), `{"target":"http://app:3000"}`); a.status != 400 || strings.Contains(a.body, "172.") {
+		t.Errorf("an untrusted account: %d %s", a.status, a.body)
+	}
 }

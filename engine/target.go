@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -89,6 +90,10 @@ func (e *Engine) checkAddress(ctx context.Context, a AccountID, t *Target) (wait
 		err = e.opts.Transport.CheckHost(ctx, t.Host, t.Port)
 	}
 	if blocked, ok := errors.AsType[*transport.BlockedError](err); ok {
+		// A private name is refused without a lookup, but only its address tells which range to advise.
+		if known && !blocked.Address.IsValid() && e.Trusted(a) && e.core.Lineage().Err() == nil {
+			blocked = cmp.Or(e.checkRequest(ctx, a, &transport.Request{Host: t.Host, Port: t.Port}, checkWait), blocked)
+		}
 		return !known, &AddressBlockedError{Host: t.Host, Reason: e.attempts.Refusals.Report(a, blocked)}
 	}
 	return !known, nil
@@ -135,24 +140,33 @@ func (e *Engine) isBlocked(ctx context.Context, host string, port uint16, restri
 	return ok && checker.CheckRequest(ctx, &transport.Request{Host: host, Port: port, Restricted: restricted}, time.Minute) != nil
 }
 
-// whyBlocked implements private.Services.WhyBlocked.
-func (e *Engine) whyBlocked(ctx context.Context, u private.StoredURL) string {
+// checkRequest returns why the address guard would refuse a request, or nil. It waits for DNS up to maxWait.
+func (e *Engine) checkRequest(ctx context.Context, a AccountID, req *transport.Request, maxWait time.Duration) *transport.BlockedError {
 	checker, ok := e.opts.Transport.(requestChecker)
 	if !ok {
-		return ""
+		return nil
 	}
-	a, req := AccountID(u.Account), &transport.Request{Host: u.Host, Port: u.Port, Restricted: u.Restricted}
 	wait := time.Duration(0)
-	if u.LooksUp {
+	if maxWait > 0 {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, storedURLWait)
+		ctx, cancel = context.WithTimeout(ctx, maxWait)
 		defer cancel()
 		if e.lookups.Acquire(ctx, a) {
 			defer e.lookups.Release(a)
-			wait = storedURLWait
+			wait = maxWait
 		}
 	}
-	switch blocked := checker.CheckRequest(ctx, req, wait); {
+	return checker.CheckRequest(ctx, req, wait)
+}
+
+// whyBlocked implements private.Services.WhyBlocked.
+func (e *Engine) whyBlocked(ctx context.Context, u private.StoredURL) string {
+	a, req := AccountID(u.Account), &transport.Request{Host: u.Host, Port: u.Port, Restricted: u.Restricted}
+	wait := time.Duration(0)
+	if u.LooksUp {
+		wait = storedURLWait
+	}
+	switch blocked := e.checkRequest(ctx, a, req, wait); {
 	case blocked == nil:
 		return ""
 	case e.Trusted(a):

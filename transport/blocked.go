@@ -2,6 +2,7 @@ package transport
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"net/netip"
 	"strconv"
@@ -35,6 +36,19 @@ func (t *Transport) newBlockedError(host string, port uint16, err error, restric
 	return blocked
 }
 
+// findAddress resolves a private name that was refused without a lookup, so that Reason can name the
+// range that it needs. A name that has no blocked address is left as it is.
+func (t *Transport) findAddress(ctx context.Context, blocked *BlockedError) {
+	host := hostname.Normalize(blocked.Host)
+	if blocked.Address.IsValid() || host == "localhost" || !hostname.Valid(host) {
+		return
+	}
+	addrs, _, _ := t.resolver.addresses(ctx, host) // without an address, Reason guesses
+	if len(addrs) > 0 && !t.dialer.guard.allowed(addrs[0], blocked.port) {
+		blocked.Address = addrs[0]
+	}
+}
+
 func (e *BlockedError) Error() string {
 	return "transport: host " + e.Host + ": " + faultBlocked.detail
 }
@@ -61,6 +75,10 @@ func (e *BlockedError) Reason() string {
 	switch {
 	case unrestricted.own(address, e.port):
 		return problem + ", where Harepost itself listens on port " + strconv.Itoa(int(e.port)) + ": no setting allows that, so correct the URL"
+	case address.IsLinkLocalUnicast():
+		return problem + ", which is link-local, where a cloud serves the machine's own credentials: correct the URL"
+	case address.IsLoopback():
+		problem += ", which is not public. In a container that is Harepost's own container, so use the receiver's service name or host.docker.internal. Otherwise "
 	case address.IsValid():
 		problem += ", which is not public: "
 	default:

@@ -34,7 +34,7 @@ func TestReasonNamesTheFlagThatAllowsTheAddress(t *testing.T) {
 	for want, blocked := range map[string]BlockedError{
 		`"a.example" has the address 10.1.2.3, which is not public: start the server with --egress-allow 10.0.0.0/8`:                {Host: "a.example", Address: netip.MustParseAddr("10.1.2.3")},
 		`address 172.20.0.3, which is not public: start the server with --egress-allow 172.16.0.0/12`:                               {Host: "172.20.0.3", Address: netip.MustParseAddr("172.20.0.3")},
-		`address 169.254.1.1, which is not public: start the server with --egress-allow 169.254.1.1/32`:                             {Host: "169.254.1.1", Address: netip.MustParseAddr("169.254.1.1")},
+		`address 169.254.1.1, which is link-local, where a cloud serves the machine's own credentials: correct the URL`:             {Host: "169.254.1.1", Address: netip.MustParseAddr("169.254.1.1")},
 		`address fd00::5, which is not public: start the server with --egress-allow fd00::5/128`:                                    {Host: "fd00::5", Address: netip.MustParseAddr("fd00::5")},
 		`"orders" is a private name: start the server with --egress-allow 10.0.0.0/8 (or another range, if that lacks its address)`: {Host: "orders"},
 	} {
@@ -61,6 +61,9 @@ func TestFollowingTheReasonAllowsTheAddress(t *testing.T) {
 		if check(advised, host, 3000, false) != nil || check(advised, "10.0.0.5", 3000, false) != nil {
 			t.Errorf("this does not help: %s", reason)
 		}
+	}
+	if reason := check("10.0.0.0/8", "localhost", 3000, false).Reason(); !strings.Contains(reason, "host.docker.internal") {
+		t.Errorf("in a container this leads to a dead letter: %s", reason)
 	}
 	if reason := check("127.0.0.1/32", "localhost", own.Port(), false).Reason(); !strings.Contains(reason, "Harepost itself") || strings.Contains(reason, "--") {
 		t.Errorf("for the server's own address: %s", reason)

@@ -389,21 +389,29 @@ func (t *Transport) CheckKnown(host string, port uint16) (known bool, err error)
 
 // CheckRequest returns why the address guard would refuse req, or nil. It reads only the host, the port,
 // Restricted and OperatorURL. A name that is not cached passes, unless DNS resolves it within wait.
+// Within that time it also finds the address of a refused private name, unless req is Restricted.
 func (t *Transport) CheckRequest(ctx context.Context, req *Request, wait time.Duration) *BlockedError {
 	if req.Restricted && weburl.IsBadPort(req.Port) {
 		return &BlockedError{Host: req.Host, Restricted: true, badPort: req.Port}
 	}
 	d, host := t.dialerOf(destination{restricted: req.Restricted, operator: req.OperatorURL}), hostname.Normalize(req.Host)
+	if wait > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, wait)
+		defer cancel()
+	}
 	err := d.checkKnown(host, req.Port)
 	if err == errNotKnown && wait > 0 {
-		ctx, cancel := context.WithTimeout(ctx, wait)
-		defer cancel()
 		_, _, err = d.addrs(ctx, host, req.Port)
 	}
 	if !errors.Is(err, faultBlocked) {
 		return nil
 	}
-	return t.newBlockedError(req.Host, req.Port, err, req.Restricted)
+	blocked := t.newBlockedError(req.Host, req.Port, err, req.Restricted)
+	if wait > 0 && !req.Restricted {
+		t.findAddress(ctx, blocked)
+	}
+	return blocked
 }
 
 func (t *Transport) checked(host string, port uint16, err error) error {

@@ -73,7 +73,7 @@ func (d *draft) finishCallbacks() error {
 		if c.url == nil {
 			continue
 		}
-		if err := c.setURL(callbackHeaders[i], string(c.url)); err != nil {
+		if err := c.SetTarget(callbackHeaders[i], string(c.url)); err != nil {
 			return err
 		}
 		send, _ := c.Detach()

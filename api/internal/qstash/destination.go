@@ -2,7 +2,6 @@ package qstash
 
 import (
 	"bytes"
-	"errors"
 	"net/url"
 	"strings"
 
@@ -49,7 +48,7 @@ func hasPrefixFold[T string | []byte](text T, prefix string) bool {
 func (d *draft) setDestination(text string) error {
 	switch {
 	case hasPrefixFold(text, "https:"), hasPrefixFold(text, "http:"):
-		return d.setURL("destination", text)
+		return d.SetTarget("destination", text)
 	case text == "api/llm", text == "api/email":
 		return &problem.Problem{
 			Status:  fasthttp.StatusBadRequest,
@@ -61,15 +60,4 @@ func (d *draft) setDestination(text string) error {
 	}
 	d.Send.QStash.Group = text
 	return nil
-}
-
-// setURL is SetTarget, and says so if the account's trust is all that is missing.
-func (d *draft) setURL(field, text string) error {
-	err := d.SetTarget(field, text)
-	if p, ok := errors.AsType[*problem.Problem](err); ok {
-		if _, _, refused := d.api.Sends.TrustedTargets.ParseWithCredentials(text); refused == nil {
-			p.Detail = "to allow this URL, " + trustAdvice + ", and allow a private address with the server's --egress-allow"
-		}
-	}
-	return err
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/problem"
+	"github.com/harepost/harepost/api/internal/sendreq"
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/engine/fanout"
 )
@@ -17,9 +18,6 @@ type errorJSON struct {
 	Error string `json:"error"`
 	URL   string `json:"url,omitzero"` // of a URL group's endpoint
 }
-
-// trustAdvice tells how an account comes to send anywhere, as it could with QStash.
-const trustAdvice = "the operator can trust the account with `harepost accounts set ACCOUNT --trusted`"
 
 // writeError writes an error in QStash's shape. Handlers return the errors of /v1 and of the engine.
 func (a *API) writeError(ctx *fasthttp.RequestCtx, err error, p *problem.Problem) {
@@ -43,7 +41,7 @@ func errorText(err error, p *problem.Problem) string {
 		return err.Error() // it names the object
 	}
 	if _, ok := errors.AsType[*engine.DomainNotVerifiedError](err); ok {
-		return p.Error() + "; or " + trustAdvice
+		return p.Error() + "; or " + sendreq.TrustAdvice
 	}
 	if blocked, ok := errors.AsType[*engine.AddressBlockedError](err); ok && blocked.Reason == "" {
 		return p.Error() + ", unless the server's --egress-allow has its address, which the server's log names"

@@ -188,7 +188,7 @@ func (a *API) checkEndpoint(c *web.Call, field string, ep *engine.GroupEndpoint)
 	}
 	d := a.newDraft(c, nil)
 	defer d.Release()
-	if err := d.setURL(field+".url", ep.Target.URL); err != nil {
+	if err := d.SetTarget(field+".url", ep.Target.URL); err != nil {
 		return err
 	}
 	ep.Target = d.Send.Target

@@ -92,7 +92,7 @@ func (d *draft) forward(name, value []byte) error {
 		return &problem.Problem{
 			Status:  fasthttp.StatusForbidden,
 			Message: "only a trusted account can forward the header " + string(name),
-			Detail:  "remove it and verify Upstash-Signature instead, or " + trustAdvice,
+			Detail:  "remove it and verify Upstash-Signature instead, or " + sendreq.TrustAdvice,
 		}
 	}
 	return d.AddHeader("forwarded headers", name, value)

@@ -289,7 +289,7 @@ func (r *Request) readDate(field string) (time.Time, error) {
 }
 
 // explained returns p with err as its detail.
-func explained(p *problem.Problem, err error) error {
+func explained(p *problem.Problem, err error) *problem.Problem {
 	p.Detail = err.Error()
 	return p
 }
@@ -364,9 +364,9 @@ func (r *Request) SetTarget(field, raw string) (err error) {
 		return nil
 	}
 	if reason := errors.Unwrap(err); reason != nil && field == "target" { // whose texts are released
-		return explained(problem.Refused(field, reason.Error()), err)
+		return r.adviseTrust(raw, explained(problem.Refused(field, reason.Error()), err))
 	}
-	return problem.Refused(field, err.Error())
+	return r.adviseTrust(raw, problem.Refused(field, err.Error()))
 }
 
 // setIdempotencyKey takes the key from the field or from the HTTP header, which must agree.

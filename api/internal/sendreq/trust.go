@@ -3,6 +3,7 @@ package sendreq
 import (
 	"strings"
 
+	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/engine"
 )
 
@@ -25,4 +26,15 @@ func (r *Request) trustedTarget(raw string) (engine.Target, error) {
 	}
 	r.Send.Headers = append(r.Send.Headers, engine.Header{Name: "Authorization", Value: authorization})
 	return t, nil
+}
+
+// TrustAdvice tells how an account comes to send anywhere.
+const TrustAdvice = "the operator can trust the account with `harepost accounts set ACCOUNT --trusted`"
+
+// adviseTrust adds the next step to the refusal of a URL, if the account's trust is all that is missing.
+func (r *Request) adviseTrust(raw string, p *problem.Problem) error {
+	if _, _, refused := r.parser.TrustedTargets.ParseWithCredentials(raw); refused == nil {
+		p.Detail = "to allow this URL, " + TrustAdvice + ", and allow a private address with the server's --egress-allow"
+	}
+	return p
 }

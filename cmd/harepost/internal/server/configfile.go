@@ -87,7 +87,7 @@ func (c *Cmd) isSet(flag string) bool { return c.setIn[flag] != notSet }
 // another place the new value could be overridden, or be forgotten at the next start.
 func (c *Cmd) adviseSetting(flag, value string) string {
 	switch source := c.setIn[flag]; {
-	case source == inEnvironment:
+	case source == inEnvironment, source == notSet && c.Config == "" && c.setIn["data-dir"] == inEnvironment: // as in the image and the unit
 		return "restart the server with HAREPOST_" + strings.ToUpper(strings.ReplaceAll(flag, "-", "_")) + "=" + value + " in its environment"
 	case source != inCommandLine && c.Config != "":
 		return "write `" + flag + " = " + value + "` in " + c.Config + " and restart the server"

@@ -148,6 +148,10 @@ func TestAdviceNamesWhereASettingIsSet(t *testing.T) {
 	want("--egress-allow A,B", "--config", with, "--egress-allow", "10.0.0.0/8")
 
 	// ParseFlags ignores the environment.
+	inImage := Cmd{setIn: map[string]settingSource{"data-dir": inEnvironment}}
+	if got := inImage.adviseSetting("egress-allow", "A"); !strings.Contains(got, "HAREPOST_EGRESS_ALLOW=A") {
+		t.Errorf("a server with its settings in variables: %s", got)
+	}
 	c := Cmd{Config: without, setIn: map[string]settingSource{"egress-allow": inEnvironment}}
 	if got := c.adviseSetting("egress-allow", "A,B"); !strings.Contains(got, "HAREPOST_EGRESS_ALLOW=A,B") {
 		t.Errorf("for a variable: %q", got)

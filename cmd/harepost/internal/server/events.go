@@ -10,6 +10,7 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/flagvalue"
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/internal/pasted"
+	"github.com/harepost/harepost/internal/targeturl"
 )
 
 type eventFlags struct {
@@ -74,7 +75,9 @@ func (c *Cmd) eventTarget() (*engine.Target, error) {
 		return nil, errors.New("--events-url has a fragment, which no request would carry: remove it, or write # as %23")
 	}
 	t, err := api.OperatorTarget(c.EventsURL, c.AllowHTTPTargets)
-	if err != nil {
+	if errors.Is(err, targeturl.ErrOnlyHTTPS) {
+		return nil, fmt.Errorf("--events-url: %w: use https or a loopback address, or set --allow-http-targets, which lets every account use http", err)
+	} else if err != nil {
 		return nil, fmt.Errorf("--events-url: %w", err)
 	}
 	return &t, nil

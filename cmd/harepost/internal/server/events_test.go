@@ -18,6 +18,7 @@ func TestServeRefusesContradictingEventFlags(t *testing.T) {
 	}
 	const url = "--events-url=https://ops.example.com/harepost"
 	f("--events-url: only https", "--events-url=http://ops.example.com/")
+	f("or set --allow-http-targets", "--events-url=http://10.0.0.5/events")
 	f("--events-url: it does not begin with https://", "--events-url=ops.example.com")
 	f("require --events-url", "--events-secret=whsec_x")
 	f("cannot be used together", url, "--events-secret=whsec_x", "--events-secret-file=x")
