@@ -30,7 +30,7 @@ const (
 // ReportConditions is the condition.Reporter of the leader.
 func (s *Scheduler) ReportConditions(survey *condition.Survey) error {
 	s.mu.Lock()
-	p, lost, gap := s.progress, s.loss, s.gap
+	p, lost, gap, exposure := s.progress, s.loss, s.gap, s.exposure
 	s.mu.Unlock()
 	if !p.isLeader {
 		return nil
@@ -109,8 +109,8 @@ func (s *Scheduler) ReportConditions(survey *condition.Survey) error {
 	if p.retained != "" {
 		add(condition.DeletedBackupsStay, "", time.Time{}, "", "%s", p.retained)
 	}
-	if s.exposure != "" {
-		add(condition.BackupsBesideData, "", time.Time{}, "", "The backups in %s %s.", s.Target.Locate(""), s.exposure)
+	if exposure != "" {
+		add(condition.BackupsBesideData, "", time.Time{}, "", "The backups in %s %s.", s.Target.Locate(""), exposure)
 	}
 	if s.wouldGainByAuto(p.last) {
 		add(condition.BackupsLarge, "", time.Time{}, "", "Each night the server uploads a full backup of %s, and downloads it again to check it.", terminal.BytesText(p.last.bytes))
@@ -135,7 +135,8 @@ func (p *progress) isAdvancing() bool {
 }
 
 // exposureOf returns why a target would not survive the loss of the data directory's disk or machine,
-// or "". It runs only at startup, because a network disk that hangs would block the list of conditions.
+// or "". It runs at startup and after a heartbeat, since a disk may be mounted later. A network disk that
+// hangs would block the list of conditions.
 func exposureOf(t Target, dataDir string) string {
 	d, isDirectory := t.(directory)
 	if !isDirectory || dataDir == "" {

@@ -72,6 +72,9 @@ func (d directory) put(_ context.Context, name string, size int64, write func(io
 	final := d.Locate(name)
 	dir := filepath.Dir(final)
 	if err := datadir.MakeDir(dir); err != nil && !errors.Is(err, fs.ErrExist) {
+		if _, statErr := os.Stat(string(d)); errors.Is(statErr, fs.ErrNotExist) {
+			return fmt.Errorf("%s does not exist: is its disk mounted? If so, create it for the server's user: %w", d, err)
+		}
 		return datadir.ExplainDenied(err)
 	}
 	if err := checkAbsent(final); err != nil {

@@ -138,7 +138,8 @@ func (w *writer) keepBeating(ctx context.Context) {
 			return
 		}
 		advice, _ := w.Target.retainsDeleted(timed, path.Join(w.storeFolder, aliveFolder)) // usable despite an error
-		w.update(func(p *progress) { p.retained = advice })
+		exposure := exposureOf(w.Target, w.DataDir)
+		w.update(func(p *progress) { p.retained, w.exposure = advice, exposure })
 	})
 }
 

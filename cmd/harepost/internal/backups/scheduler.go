@@ -68,8 +68,6 @@ const (
 type Scheduler struct {
 	Options
 
-	exposure string // see exposureOf
-
 	shippedParts, shippedBytes atomic.Uint64
 
 	mu                sync.Mutex
@@ -78,6 +76,7 @@ type Scheduler struct {
 	probes            trouble
 	loss              loss
 	gap               gap
+	exposure          string // see exposureOf
 }
 
 // progress is the state of the current writer. It is zero on a follower, and on a restored server that

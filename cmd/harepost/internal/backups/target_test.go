@@ -174,3 +174,15 @@ func TestParentOfSplitsOffTheLastName(t *testing.T) {
 		must.Equal(t, text, [2]string{parent.Locate(""), name}, want)
 	}
 }
+
+// An unmounted disk leaves a mount point in which the server cannot create its directory.
+func TestMissingDirectoryThatCannotBeCreatedAsksForItsDisk(t *testing.T) {
+	mountPoint := filepath.Join(t.TempDir(), "backup")
+	if err := os.Symlink("nowhere", mountPoint); err != nil { // unlike a mode, this stops root too
+		t.Skip("no symbolic links:", err)
+	}
+	err := directory(filepath.Join(mountPoint, "harepost")).put(t.Context(), "store/file", 0, func(io.Writer) error { return nil })
+	if err == nil || !strings.Contains(err.Error(), "is its disk mounted?") {
+		t.Errorf("the error is %v", err)
+	}
+}
