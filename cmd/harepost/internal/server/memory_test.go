@@ -47,6 +47,8 @@ func TestMemorySettingsThatCannotFitAreNamed(t *testing.T) {
 		{gibibyte, "--memory-budget-bytes=2GiB", 0, "--memory-budget-bytes is above the limit"},
 		{gibibyte, "--duplicate-filter-bytes=1GiB", 0, "--duplicate-filter-bytes allow over"},
 		{"max", "--memory-budget-bytes=512MiB", 0, ""},
+		{"max", "--memory-budget-bytes=544MiB --backup-to=elsewhere", 0, ""},
+		{"max", "--memory-budget-bytes=512MiB --backup-to=elsewhere", 0, "or set --script-processes=0"},
 		{"max", "--memory-budget-bytes=400MiB", 0, "or set --script-processes=0"},
 		{"max", "--memory-budget-bytes=400MiB --script-processes=0", 0, ""},
 	} {
