@@ -16,10 +16,10 @@ ARG VERSION
 ARG COMMIT
 ARG TARGETARCH
 RUN GOARCH=$TARGETARCH tools/build.sh /out/harepost
-RUN mkdir -p /out/root /out/system && mkdir -m 0700 /out/root/data && mkdir -m 1777 /out/system/tmp
+RUN mkdir -p /out/root /out/system && mkdir -m 0700 /out/root/data /out/root/backup && mkdir -m 1777 /out/system/tmp
 
-# The image contains only the program, the CA certificates, a temporary folder and an empty
-# data directory owned by the runtime user.
+# The image contains only the program, the CA certificates, a temporary folder, and empty
+# directories for data and backups. A named volume takes its owner from those: the runtime user.
 FROM scratch
 COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/
 COPY --from=build /out/harepost /harepost

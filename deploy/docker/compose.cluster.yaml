@@ -1,8 +1,11 @@
 # Three nodes on one machine, for trying out a cluster. In production, copy each node's
 # service to its own machine.
 #
-#	export HAREPOST_ADMIN_TOKEN=$(openssl rand -hex 24) HAREPOST_JOIN_TOKEN=$(openssl rand -hex 24)
-#	docker compose -f deploy/docker/compose.cluster.yaml up --build
+#	cd deploy/docker
+#	install -m 600 example.env .env
+#	echo "HAREPOST_ADMIN_TOKEN=$(openssl rand -hex 24)" >> .env
+#	echo "HAREPOST_JOIN_TOKEN=$(openssl rand -hex 24)" >> .env
+#	docker compose -f compose.cluster.yaml up --build
 #
 # The certs service creates a CA and reissues the node certificates at each start. In
 # production, create them once on a separate machine and keep the CA key there.
@@ -12,6 +15,10 @@ x-node: &node
     context: ../..
     dockerfile: deploy/Dockerfile
   restart: unless-stopped
+  # Passes the variables of .env to the server, if that file exists: see example.env.
+  env_file: ${SETTINGS_FILE:-example.env}
+  # Lets the server reach a receiver on the Docker host.
+  extra_hosts: ["host.docker.internal:host-gateway"]
   read_only: true
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
@@ -23,8 +30,8 @@ x-node: &node
     certs:
       condition: service_completed_successfully
 x-environment: &environment
-  HAREPOST_ADMIN_TOKEN: ${HAREPOST_ADMIN_TOKEN:?set it, as in openssl rand -hex 24}
-  HAREPOST_JOIN_TOKEN: ${HAREPOST_JOIN_TOKEN:?set it, as in openssl rand -hex 24}
+  HAREPOST_ADMIN_TOKEN: ${HAREPOST_ADMIN_TOKEN:?set it in .env or export it, as in openssl rand -hex 24}
+  HAREPOST_JOIN_TOKEN: ${HAREPOST_JOIN_TOKEN:?set it in .env or export it, as in openssl rand -hex 24}
   HAREPOST_CLUSTER_ADDR: ":7400"
   HAREPOST_JOIN: n1:7400,n2:7400,n3:7400
   HAREPOST_BOOTSTRAP_EXPECT: "3"

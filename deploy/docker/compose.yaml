@@ -1,4 +1,6 @@
-# HAREPOST_ADMIN_TOKEN=$(openssl rand -hex 24) docker compose -f deploy/docker/compose.yaml up --build
+# One server. Put the admin token and any other settings into .env, as example.env explains, and run:
+#
+#	docker compose up --build --wait
 name: harepost
 services:
   harepost:
@@ -7,7 +9,11 @@ services:
       dockerfile: deploy/Dockerfile
     restart: unless-stopped
     environment:
-      HAREPOST_ADMIN_TOKEN: ${HAREPOST_ADMIN_TOKEN:?set it, as in openssl rand -hex 24}
+      HAREPOST_ADMIN_TOKEN: ${HAREPOST_ADMIN_TOKEN:?set it in .env or export it, as in openssl rand -hex 24}
+    # Passes the variables of .env to the server, if that file exists: see example.env.
+    env_file: ${SETTINGS_FILE:-example.env}
+    # Lets the server reach a receiver on the Docker host.
+    extra_hosts: ["host.docker.internal:host-gateway"]
     # Published on loopback only. Put a TLS proxy in front.
     ports:
       - "127.0.0.1:8080:8080"

@@ -381,6 +381,28 @@ func TestComposeAcceptsClusterFile(t *testing.T) {
 	}
 }
 
+// A .env that begins as the example gives the server every setting, also through the files of release 0.2.0.
+func TestComposePassesTheSettingsOfDotEnv(t *testing.T) {
+	dir := t.TempDir()
+	if err := os.CopyFS(dir, os.DirFS(filepath.Join("..", "..", "deploy"))); err != nil {
+		t.Fatal(err)
+	}
+	settings := append(file(t, "docker", "example.env"), "HAREPOST_ADMIN_TOKEN=x\nHAREPOST_JOIN_TOKEN=y\nHAREPOST_RATE_LIMIT=7\n"...)
+	if err := os.WriteFile(filepath.Join(dir, "docker", ".env"), settings, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for name, service := range map[string]string{"compose.yaml": "harepost", "compose.cluster.yaml": "n2"} {
+		details := compose.ConfigDetails{WorkingDir: dir, ConfigFiles: []compose.ConfigFile{{Filename: filepath.Join(dir, name)}}, Environment: compose.Mapping{}}
+		project, err := loader.LoadWithContext(t.Context(), details, func(o *loader.Options) { o.SetProjectName("deploy", false) })
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := project.Services[service].Environment["HAREPOST_RATE_LIMIT"]; got == nil || *got != "7" {
+			t.Errorf("%s: the server has the variables %v", name, project.Services[service].Environment)
+		}
+	}
+}
+
 // The compose file is valid, requires an admin token and listens on loopback only.
 func TestComposeAcceptsFile(t *testing.T) {
 	if _, err := loadCompose(t, "docker/compose.yaml", nil); err == nil || !strings.Contains(err.Error(), "HAREPOST_ADMIN_TOKEN") {

@@ -97,7 +97,7 @@ func TestUnitWritesBackupsAsDocumented(t *testing.T) {
 	setting := func(name string) string {
 		return regexp.MustCompile(name + `=(.*)`).FindStringSubmatch(steps[2])[1]
 	}
-	writable, target := setting("ReadWritePaths"), setting("HAREPOST_BACKUP_TO")
+	writable, target := strings.TrimPrefix(setting("ReadWritePaths"), "-"), setting("HAREPOST_BACKUP_TO")
 	text, err := os.ReadFile(root + "/deploy/systemd/harepost.service")
 	if err != nil || !strings.Contains(string(text), "\nOOMPolicy=continue\n") {
 		t.Errorf("systemd would stop the unit when the kernel kills a child: %v", err)
@@ -106,6 +106,7 @@ func TestUnitWritesBackupsAsDocumented(t *testing.T) {
 		{steps[1], writable, "backup stored and checked"},
 		{"mkdir -p " + target, writable, "permission denied: under systemd"},
 		{steps[1], "", "read-only file system: under systemd"},
+		{"mkdir " + writable, writable, "is its disk mounted?"},
 	} {
 		// The users exist only in the namespace's own /etc. systemd takes a permanent user if there is one.
 		script := fmt.Sprintf(`exec 3<"$0"

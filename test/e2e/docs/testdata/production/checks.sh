@@ -2,7 +2,7 @@
 site=https://hooks.example.com
 call() { curl -sS -H 'Content-Type: application/json' "$@"; }
 has() { grep -F -- "$1" || { echo "missing: $1" && return 1; }; }
-arrives() { timeout 30 sh -c 'until grep -- "$0" /run/got/requests; do sleep 0.1; done' "$1"; }
+arrives() { timeout 30 sh -c 'until grep -- "$0" /var/log/nginx/requests; do sleep 0.1; done' "$1"; }
 
 arrives '10.0.0.5 /hook .*hello'
 arrives '10.0.0.5 /nightly '
@@ -23,7 +23,7 @@ call -fi $site/api/v1/app/acme/endpoint -H "Authorization: Bearer $key" -d '{"ur
 harepost messages send acme order.paid --data '{"order":1}'
 arrives 'customer.example.com /acme .*order'
 timeout 30 sh -c 'until harepost status --kind endpoint_failing | grep "internal/admin"; do sleep 0.1; done'
-if grep internal/admin /run/got/requests; then exit 1; fi
+if grep internal/admin /var/log/nginx/requests; then exit 1; fi
 
 # Stripe's event reaches the handler, with a signature.
 body='{"id":"evt_1","type":"invoice.paid"}' time=$(date +%s)
@@ -36,6 +36,22 @@ for path in console/ v1/session metrics; do
 	call -f -o /dev/null --interface 10.0.0.5 -H "Authorization: Bearer $key" $site/$path
 	call -w '%{http_code}' -o /dev/null -H "Authorization: Bearer $key" $site/$path | has 403
 done
+
+# Nor does a path that only nginx takes for a public one. The server refuses it too.
+for public in in/x api/v1 console/portal; do
+	path=v1/fan-out/app/acme/endpoint/..%2f..%2f..%2f..%2f..%2f${public//\//%2f}
+	for expected in "$site 403" "http://127.0.0.1:8080 400"; do
+		call -w '%{http_code}' -o /dev/null -X PUT "${expected% *}/$path" -H "Authorization: Bearer $key" -d '{"url":"https://customer.example.com/x"}' | has "${expected#* }"
+	done
+done
+
+# One person's wrong sign-ins do not block a colleague. nginx logs no inbox's URL.
+ip address add 10.0.0.6/32 dev lo
+sign_in() { call -w '%{http_code}' -o /dev/null --interface "$1" $site/v1/session -H 'X-Harepost-Console: 1' -d "{\"key\":\"$2\"}"; }
+for _ in $(seq 10); do sign_in 10.0.0.6 wrong | has 401; done
+sign_in 10.0.0.5 "$key" | has 200
+has /v1/session </var/log/nginx/access.log >/dev/null
+if grep ' /in/' /var/log/nginx/*.log; then exit 1; fi
 
 # Following the advice for a service on this machine keeps the present range.
 { harepost send http://localhost:81/ --data '{}' 2>&1 || true; } | has 'egress-allow = 10.0.0.0/8,127.0.0.1/32` in /etc/harepost/harepost.conf'

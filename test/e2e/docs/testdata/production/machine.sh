@@ -4,9 +4,10 @@ exec 3<"$1"
 mount -n -t tmpfs -o mode=755 none /run
 cp -a /etc /run/etc
 mount -n --bind /run/etc /etc
-mkdir -p /run/clone/bin /run/clone/deploy /run/got
+mkdir -p /run/clone/bin /run/clone/deploy
 cat <&3 >/run/clone/bin/harepost
 cp -r "$2/deploy/systemd" /run/clone/deploy/
+neighbours=$(cat "$2/test/e2e/docs/testdata/production/neighbours.sh")
 for dir in /var/lib /var/log /usr/local/bin /mnt /root; do mount -n -t tmpfs -o mode=755,size=2g none $dir; done
 mkdir /var/lib/nginx /var/log/nginx /mnt/backup
 rm -rf /etc/harepost /etc/systemd/system/harepost.* /etc/nginx/conf.d/* /etc/nginx/sites-enabled/*
@@ -17,32 +18,7 @@ export PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 ip link set lo up
 ip address add 10.0.0.5/32 dev lo
 ip address add 93.184.216.34/32 dev lo
-names="hooks.example.com hooks.slack.com customer.example.com"
-rm -f /etc/hosts /etc/resolv.conf
-printf '127.0.0.1 localhost\n93.184.216.34 %s\n' "$names" >/etc/hosts
-echo nameserver 127.0.0.1 >/etc/resolv.conf
-
-live=/etc/letsencrypt/live/hooks.example.com
-mkdir -p $live
-openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 30 -subj /CN=test \
-	-addext "subjectAltName=DNS:${names// /,DNS:}" -keyout $live/privkey.pem -out $live/fullchain.pem 2>/dev/null
-cp --remove-destination $live/fullchain.pem /etc/ssl/certs/ca-certificates.crt
-
-# Slack, a customer and the company's service write each request to a file.
-cat >/etc/nginx/conf.d/others.conf <<CONF
-log_format body '\$host \$request_uri \$http_stripe_signature \$request_body';
-server {
-    listen 443 ssl;
-    listen 10.0.0.5:3000;
-    server_name hooks.slack.com customer.example.com;
-    ssl_certificate $live/fullchain.pem;
-    ssl_certificate_key $live/privkey.pem;
-    access_log /run/got/requests body;
-    location / { proxy_pass http://127.0.0.1:81; }
-}
-server { listen 127.0.0.1:81; return 200 ok; }
-CONF
-echo whsec_from_stripe >/root/stripe.txt
+eval "$neighbours"
 
 # A test cannot run systemd, which would manage the real machine's cgroups. This stands in for it: it
 # starts the installed unit with its socket, user, variables and read-only directories.
@@ -55,6 +31,8 @@ systemctl() {
 	esac
 }
 
+journalctl() { :; }
+
 # setting prints the values of a setting that follow its last empty one, as systemd reads them.
 setting() {
 	cat /etc/systemd/system/harepost.{socket,service,service.d/*.conf} | sed -n "s/^$1=//p" | tac | sed '/^$/,$d' | tac
@@ -63,8 +41,9 @@ setting() {
 start_unit() {
 	install -d -o harepost -g harepost -m "$(setting StateDirectoryMode)" "/var/lib/$(setting StateDirectory)"
 	local writable variables=()
-	writable="/var/lib/$(setting StateDirectory) $(setting ReadWritePaths)"
+	writable="/var/lib/$(setting StateDirectory) $(setting ReadWritePaths | sed 's/^-//')"
 	for variable in $(setting Environment); do variables+=(-E "${variable//%S//var/lib}"); done
+	env $(setting Environment) $(setting ExecStartPre)
 	unshare -m sh -ec "
 		for dir in $writable; do mount -n --bind \$dir \$dir; done
 		for dir in /etc /mnt /var/lib; do mount -n -o remount,ro,bind \$dir; done
@@ -83,6 +62,7 @@ lose_machine() {
 	chown -R root:root /etc/harepost
 	local id
 	id=$(id -u harepost)
+	unset HAREPOST_ADMIN_TOKEN_FILE HAREPOST_ACCOUNT_ID
 	userdel harepost
 	useradd --system --uid "$id" other
 }
