@@ -319,10 +319,15 @@ vuln: ## check reachable code against the Go vulnerability database
 openapi-client: ## generate clients from the OpenAPI documents with npm and run them against a server
 	tools/openapi-client/run.sh
 
+.PHONY: host-test
+host-test: build ## run production.md and the Docker section under a real systemd and Docker, in an emulated Debian; as root, before a release
+	tools/host-test/run.sh
+
 .PHONY: lint-release
 lint-release: ## actionlint and shellcheck on the release's workflow and scripts
 	actionlint .github/workflows/*.yml
-	shellcheck tools/build.sh tools/release.sh tools/sized-tests.sh tools/concurrent-packages.sh .ci/run
+	shellcheck tools/build.sh tools/release.sh tools/sized-tests.sh tools/concurrent-packages.sh .ci/run \
+		tools/host-test/*.sh tools/host-test/guest/*.sh test/e2e/docs/testdata/production/neighbours.sh
 
 .PHONY: lint-js
 lint-js: ## ESLint and strict type checks of the JavaScript that tools/jscheck/exempt.txt does not list, with npm
