@@ -333,6 +333,7 @@ func copyRequest(req *fasthttp.Request, client *fasthttp.RequestCtx) {
 	for _, name := range hopByHopHeaders {
 		req.Header.Del(name)
 	}
+	req.Header.SetProtocol("HTTP/1.1") // with nginx's default of HTTP/1.0, each request would cost a TLS handshake
 	req.Header.SetNoDefaultContentType(true)
 	if len(req.Header.Host()) == 0 { // HTTP/1.0: without a host, fasthttp would rewrite the target
 		req.Header.SetHost("localhost")

@@ -26,8 +26,9 @@ type peer struct {
 	addr   string
 	server *fasthttp.Server
 
-	mu   sync.Mutex
-	seen []string // heads of requests
+	mu     sync.Mutex
+	seen   []string // heads of requests
+	closes int      // exchanges after which a node would not use the connection again
 }
 
 // servePeers serves the PeerHandler of s.
@@ -93,6 +94,11 @@ func (p *peer) reply(ctx context.Context, req *fasthttp.Request, resp *fasthttp.
 	resp.SkipBody = req.Header.IsHead()
 	if err := errors.Join(req.Write(w), w.Flush(), resp.ReadLimitBody(bufio.NewReader(conn), 64<<20)); err != nil {
 		return fmt.Errorf("%w: %w", ErrUnanswered, err)
+	}
+	if req.ConnectionClose() || resp.ConnectionClose() {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		p.closes++
 	}
 	return nil
 }
@@ -171,6 +177,38 @@ func TestProxyForwardsRequestTargetUnchanged(t *testing.T) {
 		if strings.Count(head, headerForwarded+": true\r\n") != 1 || !strings.HasSuffix(head, path) {
 			t.Errorf("%q is forwarded as\n%s", request, head)
 		}
+	}
+}
+
+func TestNothingThatAClientSendsCostsTheConnectionToTheLeader(t *testing.T) {
+	t.Parallel()
+	_, follower, _, p := startPair(t)
+	key, body := follower.account(), later("http://127.0.0.1:9/hook", "")
+	sized := fmt.Sprintf("Content-Length: %d\r\n\r\n%s", len(body), body)
+	for _, c := range []struct {
+		line, rest string
+		status     int
+		staysOpen  bool
+	}{
+		{"POST /v1/send HTTP/1.0", sized, 202, false},
+		{"POST /v1/send HTTP/1.0", "Connection: close\r\n" + sized, 202, false},
+		{"POST /v1/send HTTP/1.0", "Connection: keep-alive\r\n" + sized, 202, true},
+		{"GET /v1/deliveries HTTP/1.0", "\r\n", 200, false},
+		{"HEAD /v1/deliveries HTTP/1.0", "\r\n", 200, false},
+		{"POST /v1/send HTTP/1.1", "Connection: close\r\n" + sized, 202, false},
+		{"POST /v1/send HTTP/1.1", "Connection: keep-alive\r\nconnection: close\r\nKeep-Alive: max=1\r\n" + sized, 202, false},
+		{"POST /v1/send HTTP/1.1", "Connection: Upgrade, HTTP2-Settings\r\nUpgrade: h2c\r\nHTTP2-Settings: AA\r\n" + sized, 202, true},
+		{"POST /v1/send HTTP/1.1", fmt.Sprintf("Transfer-Encoding: chunked\r\nTE: trailers\r\n\r\n%x\r\n%s\r\n0\r\n\r\n", len(body), body), 202, true},
+		{"GET /v1/deliveries HTTP/1.1", "Transfer-Encoding: chunked\r\n\r\n0\r\n\r\n", 200, true},
+	} {
+		request := c.line + "\r\nHost: x\r\nAuthorization: Bearer " + key + "\r\n" + c.rest
+		resp, text := readResponse(t, request, bufio.NewReader(follower.openWith(request)))
+		if resp.StatusCode != c.status || resp.ContentLength < 0 || resp.Close == c.staysOpen {
+			t.Errorf("%q got %d with the length %d and %v: %s", request, resp.StatusCode, resp.ContentLength, resp.Header, text)
+		}
+		p.mu.Lock()
+		must.Equal(t, fmt.Sprintf("closed connections after %q", request), p.closes, 0)
+		p.mu.Unlock()
 	}
 }
 
