@@ -144,3 +144,31 @@ func TestSuspendedAccountIsRefusedBeforeBodyIsRead(t *testing.T) {
 	s.awaitBodyBytes("nothing was reserved", 0)
 	s.do("POST", "/v1/send/batch", created["api_key"].(string), "[]").refused(403, "suspended") // a small one too
 }
+
+// Node sends a body in chunks after req.write. Such a body holds only its size while its handler runs.
+func TestChunkedBodyReleasesWhatItDoesNotNeed(t *testing.T) {
+	t.Parallel()
+	s := startServer(t, Options{BatchBytes: mebi, RequestBytes: mebi, AccountBodyBytes: 2 * mebi, bodyWait: time.Minute}, nil)
+	key, finish := s.account(), make(chan struct{})
+	route := s.router.Match([]byte("/v1/send/batch")).Resource.Routes[0]
+	handle := route.Handle
+	route.Handle = func(c *web.Call) error {
+		<-finish
+		return handle(c)
+	}
+	body := "[]" + strings.Repeat(" ", 37_000)
+	var clients []net.Conn
+	for range 8 {
+		c := s.head("/v1/send/batch", key, "Transfer-Encoding: chunked")
+		fmt.Fprintf(c, "%x\r\n%s\r\n0\r\n\r\n", len(body), body)
+		clients = append(clients, c)
+	}
+	s.awaitBodyBytes("eight handlers run", int64(8*len(body)))
+	close(finish)
+	for _, c := range clients {
+		if resp, text := readResponse(t, "POST /v1/send/batch", bufio.NewReader(c)); resp.StatusCode != 202 {
+			t.Errorf("%d %s", resp.StatusCode, text)
+		}
+	}
+	s.awaitBodyBytes("after the responses", 0)
+}

@@ -17,6 +17,11 @@ const (
 
 	// bodyGrace is added to the transfer time of a large body.
 	bodyGrace = 5 * time.Second
+
+	// defaultBodyWait is how long a large body waits for memory before it is refused. That outlasts a
+	// burst, and is well within the ten seconds for which a provider waits. A refusal closes the
+	// connection, so without a wait a client could also reconnect at the server's full speed.
+	defaultBodyWait = 3 * time.Second
 )
 
 // limitBody sets the size limit of a body after the headers have been read.
@@ -26,8 +31,8 @@ const (
 // of memory by sending only headers, and one account Connections * BatchBytes.
 //
 // This hook cannot respond. To refuse a request, it sets a limit that the body exceeds and keeps
-// the error for serveError. A chunked body reserves its route's maximum, or is limited to
-// conns.SmallBodyBytes if that fails.
+// the error for serveError. A chunked body reserves its route's maximum until it has been read, or is
+// limited to conns.SmallBodyBytes if that fails.
 func (cs *connServer) limitBody(h *fasthttp.RequestHeader) fasthttp.RequestConfig {
 	cs.removeSubPath(h)
 	head, n := &cs.head, h.ContentLength()

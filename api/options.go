@@ -110,6 +110,7 @@ type Options struct {
 	Logger  *slog.Logger // slog.Default()
 
 	customerWork svix.WorkLimit // set by tests; svix.DefaultWorkLimit
+	bodyWait     time.Duration  // set by tests; defaultBodyWait
 	headBytes    int            // the limit of a request's head
 }
 
@@ -151,6 +152,7 @@ func (o Options) withDefaults() Options {
 		o.PrivateNames = DefaultPrivateNames
 	}
 	o.customerWork = cmp.Or(o.customerWork, svix.DefaultWorkLimit)
+	o.bodyWait = cmp.Or(o.bodyWait, defaultBodyWait)
 	o.Logger = cmp.Or(o.Logger, slog.Default())
 	return o
 }

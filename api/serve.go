@@ -39,6 +39,7 @@ func (s *Server) serveCall(ctx *fasthttp.RequestCtx, forwarded bool) {
 			c.Dialect = s.router.DialectOf(ctx.Request.Header.RequestURI())
 		}
 	} else if err = c.Conn.BeginRequest(isProbe(c.Resource)); err == nil {
+		c.Conn.TrimBody(len(ctx.Request.Body()))
 		err = s.dispatch(c)
 	}
 	if err != nil {

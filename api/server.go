@@ -130,6 +130,7 @@ func connsConfig(o *Options) *conns.Config {
 		Logger:             o.Logger,
 		MaxBodyBytes:       max(o.RequestBytes, o.BatchBytes, o.InboxBytes),
 		InboxBytes:         o.InboxBytes,
+		BodyWait:           o.bodyWait,
 		MinTimeout:         min(o.ReadTimeout, o.WriteTimeout, o.IdleTimeout),
 	}
 }

@@ -15,12 +15,13 @@ const (
 	CustomerCodeBytes = 7 * CustomerBodyBytes
 	// appBodyBytes is an application's share of the body budget.
 	appBodyBytes = 8 * CustomerBodyBytes
-	// customerBodyWait precedes a customer's second and last try to reserve a body. A refusal closes
-	// the connection, so without a pause the client could reconnect at the server's full speed.
-	customerBodyWait = time.Second
 
-	// An inbox's request that finds no room waits for stallWait. It then displaces the bodies of
-	// which fewer than stallBytes have arrived in that time.
+	// maxBodyPause is the longest pause between two tries to reserve a body. Waiters try again by
+	// themselves, because waking thousands of them at every release would cost more than the requests.
+	maxBodyPause = 32 * time.Millisecond
+
+	// After each stallWait without space, an inbox's request displaces the bodies of which fewer than
+	// stallBytes have arrived in that time.
 	stallWait  = 250 * time.Millisecond
 	stallBytes = 4 << 10
 )
@@ -29,6 +30,7 @@ const (
 // response. Bodies up to SmallBodyBytes are not counted, because every connection may have one.
 type bodyBudget struct {
 	refused, refusedCustomers *metrics.Counter
+	wait                      time.Duration // see Config.BodyWait
 
 	mu   sync.Mutex
 	held ledger
@@ -39,6 +41,7 @@ type bodyBudget struct {
 }
 
 func (b *bodyBudget) init(o *Config) {
+	b.wait = o.BodyWait
 	b.held = newLedger(o.BodyBytes, o.AccountBodyBytes, appBodyBytes, CustomerCodeBytes)
 	total := max(o.BodyBytes/2, 4*int64(o.InboxBytes))
 	b.arriving = map[*Conn]struct{}{}
@@ -89,27 +92,58 @@ type bodyReservation struct {
 	isListed atomic.Bool  // there
 }
 
-// ReserveBody reserves n bytes for the current request's body and reports whether they were
-// available.
+// ReserveBody reserves n bytes for the current request's body. It reports false if they do not become
+// available within Config.BodyWait.
 func (c *Conn) ReserveBody(p Payer, n int64) bool {
-	switch b := &c.tracker.bodies; {
+	b := &c.tracker.bodies
+	switch {
 	case p.IsCustomer():
 		if !c.reserveCustomerBody(p, n) {
 			b.refusedCustomers.Inc()
 			return false
 		}
-	case !b.reserve(p, n) && !(p.Unverified && c.displaceStalled(p, n)):
+	case p.Unverified && !c.reserveInboxBody(p, n), !p.Unverified && !c.awaitBody(p, n, b.wait):
 		b.refused.Inc()
 		return false
 	case p != Anonymous && !p.Unverified:
 		c.markBusy()
 	}
-	c.tracker.bodies.mu.Lock() // another request may release the body
+	b.mu.Lock() // another request may release the body
 	c.body.owner = p
 	c.body.reserved.Store(n)
-	c.tracker.bodies.mu.Unlock()
+	b.mu.Unlock()
 	c.setArriving(p.Unverified)
 	return true
+}
+
+// awaitBody reserves n bytes as soon as they are available, and reports false if that takes over wait.
+func (c *Conn) awaitBody(p Payer, n int64, wait time.Duration) bool {
+	end := time.Now().Add(wait)
+	for pause := time.Millisecond; !c.tracker.bodies.reserve(p, n); pause = min(2*pause, maxBodyPause) {
+		left := time.Until(end)
+		if left <= 0 {
+			return false
+		}
+		select {
+		case <-time.After(min(pause, left)):
+		case <-c.waits.Done():
+			return false
+		}
+	}
+	return true
+}
+
+func (c *Conn) reserveInboxBody(p Payer, n int64) bool {
+	b := &c.tracker.bodies
+	if b.reserve(p, n) {
+		return true
+	}
+	for range max(b.wait/stallWait, 1) {
+		if c.displaceStalled(p, n) {
+			return true
+		}
+	}
+	return false
 }
 
 // setArriving lists c among the connections whose unverified body is being read, or removes it.
@@ -138,10 +172,8 @@ func (c *Conn) displaceStalled(p Payer, n int64) bool {
 		before[other] = other.body.arrived.Load()
 	}
 	b.mu.Unlock()
-	select {
-	case <-time.After(stallWait):
-	case <-c.waits.Done():
-		return false
+	if isReserved := c.awaitBody(p, n, stallWait); isReserved || c.waits.Err() != nil {
+		return isReserved
 	}
 	for other, arrived := range before {
 		if b.reserve(p, n) {
@@ -179,14 +211,22 @@ func (c *Conn) reserveCustomerBody(p Payer, n int64) bool {
 	} else {
 		c.markIdle(keylessGrace)
 	}
-	if c.tracker.bodies.reserve(p, n) {
-		return true
+	return c.awaitBody(p, n, c.tracker.bodies.wait)
+}
+
+// TrimBody releases what a body of n bytes, which has been read, does not need of its reservation. A
+// chunked body has reserved its route's maximum. c may be nil.
+func (c *Conn) TrimBody(n int) {
+	if c == nil || c.body.reserved.Load() <= int64(n) {
+		return
 	}
-	select {
-	case <-time.After(customerBodyWait):
-		return c.tracker.bodies.reserve(p, n)
-	case <-c.waits.Done():
-		return false
+	b := &c.tracker.bodies
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if spare := c.body.reserved.Load() - int64(n); spare > 0 { // or another request has released the body
+		l, p := b.entryOf(c.body.owner)
+		l.add(p, -spare)
+		c.body.reserved.Store(int64(n))
 	}
 }
 

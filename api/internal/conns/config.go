@@ -26,5 +26,6 @@ type Config struct {
 
 	MaxBodyBytes int           // the largest body that any route allows
 	InboxBytes   int           // the largest body of an inbox
+	BodyWait     time.Duration // how long a large body waits for memory
 	MinTimeout   time.Duration // the shortest of the read, write and idle timeouts
 }

@@ -13,6 +13,7 @@
 //	ReserveHead     // before reading the rest of a long request line and headers
 //	ReserveBody     // before reading a large body
 //	BeginRequest    // before the handler
+//	TrimBody        // also before the handler
 //	ReserveResponse // if the response may be large
 //	FinishRequest   // after the handler
 //

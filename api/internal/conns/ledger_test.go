@@ -1,6 +1,7 @@
 package conns
 
 import (
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -142,15 +143,16 @@ func TestConnectionsBeyondACustomersShareCanBeDisplaced(t *testing.T) {
 	}
 }
 
-func TestCustomersBodyWaitsOnceForSpace(t *testing.T) {
+func TestCustomersBodyWaitsForSpace(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		tr := New(&Config{Connections: 100, BodyBytes: 256 << 20, AccountBodyBytes: 64 << 20}, metrics.NewSet())
+		const wait = 3 * time.Second
+		tr := New(&Config{Connections: 100, BodyBytes: 256 << 20, AccountBodyBytes: 64 << 20, BodyWait: wait}, metrics.NewSet())
 		first, p, began := tr.Admit(remoteConn{}), customer(1, 0), time.Now()
 		first.ReserveBody(p, appBodyBytes)
-		if tr.Admit(remoteConn{}).ReserveBody(p, 1) || time.Since(began) != customerBodyWait {
-			t.Errorf("want a refusal after %s; %s have passed", customerBodyWait, time.Since(began))
+		if tr.Admit(remoteConn{}).ReserveBody(p, 1) || time.Since(began) != wait {
+			t.Errorf("want a refusal after %s; %s have passed", wait, time.Since(began))
 		}
-		time.AfterFunc(customerBodyWait/2, first.ReleaseBody)
+		time.AfterFunc(wait/2, first.ReleaseBody)
 		if !tr.Admit(remoteConn{}).ReserveBody(p, 1) {
 			t.Error("refused, although the space was freed during the wait")
 		}
@@ -158,4 +160,39 @@ func TestCustomersBodyWaitsOnceForSpace(t *testing.T) {
 			t.Errorf("%d refusals count as a customer's and %d as overload, want 1 and 0", own, others)
 		}
 	})
+}
+
+func TestBurstOfBodiesTakesTurnsWithinItsShare(t *testing.T) {
+	const share, wait = 25 << 20, 3 * time.Second
+	for name, p := range map[string]Payer{"account": {Account: 1}, "inbox": {Account: 1, App: fanout.ID{1}, Unverified: true}} {
+		for _, reserved := range []int64{1 << 20, share} { // a declared length, and a chunked body
+			synctest.Test(t, func(t *testing.T) {
+				tr := New(&Config{Connections: 100, BodyBytes: 4 * share, AccountBodyBytes: share, InboxBytes: share, BodyWait: wait}, metrics.NewSet())
+				var requests sync.WaitGroup
+				for range 50 {
+					c := tr.Admit(remoteConn{})
+					requests.Go(func() {
+						if !c.ReserveBody(p, reserved) {
+							t.Errorf("%s: a body that reserves %d bytes is refused", name, reserved)
+							return
+						}
+						if held := tr.bodies.bytes(); held > share {
+							t.Errorf("%s: %d bytes are held", name, held)
+						}
+						time.Sleep(time.Millisecond) // the body arrives
+						_ = c.BeginRequest(false)
+						if reserved == share {
+							c.TrimBody(0)
+						}
+						time.Sleep(time.Second) // a slow sync
+						c.ReleaseBody()
+					})
+				}
+				requests.Wait()
+				if held := tr.bodies.bytes(); held != 0 {
+					t.Errorf("%s: %d bytes are held at the end", name, held)
+				}
+			})
+		}
+	}
 }

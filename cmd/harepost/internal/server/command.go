@@ -76,7 +76,7 @@ type limitFlags struct {
 	MaxBatchBytes   int `name:"max-batch-bytes" nodes:"same" default:"16777216" help:"Maximum size of a batch request, at least --max-request-bytes. Larger batches get 413."`
 	MaxBatchSends   int `name:"max-batch-sends" nodes:"same" default:"10000" help:"Maximum sends in a batch. Larger batches get 413."`
 
-	MaxBodyBytes        int64 `name:"max-body-bytes-in-flight" nodes:"own" default:"268435456" help:"Total memory for request bodies above 16 KiB. Further requests get 503 before they are read."`
+	MaxBodyBytes        int64 `name:"max-body-bytes-in-flight" nodes:"own" default:"268435456" help:"Total memory for request bodies above 16 KiB. Further requests wait up to three seconds, and then get 503 before they are read."`
 	MaxAccountBodyBytes int64 `name:"max-account-body-bytes-in-flight" nodes:"own" default:"67108864" help:"One account's share of --max-body-bytes-in-flight. One body of the maximum size always fits."`
 	MinBodyRate         int   `name:"min-body-bytes-per-second" nodes:"own" default:"262144" help:"Minimum upload rate for bodies above 16 KiB, with five seconds of grace. Slower requests get 408."`
 
