@@ -31,7 +31,7 @@ systemctl() {
 	esac
 }
 
-journalctl() { :; }
+journalctl() { echo "Started harepost.service"; }
 
 # setting prints the values of a setting that follow its last empty one, as systemd reads them.
 setting() {
