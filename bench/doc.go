@@ -20,7 +20,8 @@
 //
 // Every payload contains its sequence number. After a round, the numbers of the accepted sends are
 // compared with the numbers that the receiver got, so that losses, duplicates and unknown requests are
-// counted separately. A loss makes Run return [ErrLost].
+// counted separately. A loss makes Run return [ErrLost]. A server at --url may only have failed to reach
+// the receiver, so it is asked about the missing sends.
 //
 // # Measurements
 //

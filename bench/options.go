@@ -35,7 +35,7 @@ type Options struct {
 	URL            string   `name:"url" placeholder:"URL" help:"Measure this running server instead of starting one. It must be able to reach the receiver."`
 	Keys           []string `name:"api-key" sep:"," placeholder:"KEY" help:"API keys for the server at --url, used in turn."`
 	CA             []byte   `name:"ca" type:"filecontent" placeholder:"FILE" help:"PEM file with extra certificate authorities to trust for --url."`
-	ReceiverListen string   `name:"receiver-listen" placeholder:"HOST[:PORT]" help:"Address for the receiver to listen on. Default: 127.0.0.1."`
+	ReceiverListen string   `name:"receiver-listen" placeholder:"HOST[:PORT]" help:"Address for the receiver to listen on. Default: 127.0.0.1, or for a server on another machine the local address that leads to it."`
 	ReceiverURL    string   `name:"receiver-url" placeholder:"URL" help:"Target URL for the server at --url, if it reaches the receiver through a TLS proxy on a verified domain."`
 
 	Engine       []string        `kong:"-"` // command that runs harepost; default: this program
@@ -44,6 +44,8 @@ type Options struct {
 	AgainstFlags []string        `kong:"-"` // if any, replace EngineFlags for Against; "" is skipped
 	engineEnv    []string        // see Plan.Env
 	resolver     string          // the receiver's name server, if it has one
+	routeAddress string          // the local address that leads to the server at --url; empty if it is on this machine
+	ProbeWait    time.Duration   `kong:"-" default:"15s"`         // for the test delivery through the server at --url
 	DrainWait    time.Duration   `kong:"-" default:"30s"`         // without arrivals, before the rest counts as lost
 	SettleWait   time.Duration   `kong:"-" full:"10s" quick:"2s"` // for the system to become idle
 	ProfileDir   string          `kong:"-"`                       // if set, receives a CPU profile of each system
@@ -198,8 +200,11 @@ func (o *Options) checkAgainst() error {
 }
 
 // For returns the options with which a system is started. They differ from o only for the other
-// build.
+// build, and for a server on another machine.
 func (o Options) For(name string) Options {
+	if name == report.Server {
+		SetDefault(&o.ReceiverListen, o.routeAddress)
+	}
 	if name != report.Against {
 		return o
 	}

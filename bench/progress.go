@@ -73,6 +73,10 @@ func (p *Progress) Round(r report.Round) {
 	}
 	for _, name := range []string{report.Refused, report.Failed, report.Lost, report.Duplicates} {
 		if v[name] > 0 {
+			if name == report.Lost && r.ExplainsMissing() {
+				text += fmt.Sprintf("  %.0f missing", v[name])
+				continue
+			}
 			text += fmt.Sprintf("  %.0f %s", v[name], name)
 		}
 	}

@@ -53,6 +53,7 @@ type Measurement struct {
 	Plan    Plan
 	Testbed *Testbed
 
+	progress  *Progress
 	companion Companion    // or nil
 	beside    report.Round // the companion's results
 
@@ -85,7 +86,7 @@ func (s *Session) measure(ctx context.Context, p Plan, number int) (r report.Rou
 			return r, err
 		}
 	}
-	b := Measurement{Plan: p, Testbed: st}
+	b := Measurement{Plan: p, Testbed: st, progress: s.Progress}
 	if p.Companion != nil {
 		if b.companion, err = p.Companion(ctx, st); err != nil {
 			return r, err
@@ -125,7 +126,8 @@ func (b *Measurement) Finish(ctx context.Context, number int) (r report.Round, e
 	}
 	r = b.result(b.Arrivals)
 	r.System, r.Load, r.Number = b.Plan.name(), b.Plan.Load, number
-	return r, nil
+	err = b.explainMissing(ctx, &r)
+	return r, err
 }
 
 // RunLoad runs the generator and takes a snapshot at both ends of the measurement.

@@ -19,7 +19,7 @@ import (
 // The errors that Run returns after the report.
 var (
 	// ErrLost means that an accepted send did not arrive.
-	ErrLost = errors.New("bench: acknowledged sends were lost")
+	ErrLost = errors.New("bench: acknowledged sends did not arrive: see the warnings in the report")
 	// ErrNothing means that a round had no accepted sends. The report gives the first failure.
 	ErrNothing = errors.New("bench: nothing was accepted in at least one round: see the first failure in the report")
 )
@@ -92,6 +92,9 @@ func Measure(ctx context.Context, sc Scenario) (_ *report.Report, err error) {
 	if err := prepareDir(o.Dir); err != nil {
 		return nil, fmt.Errorf("bench: create --dir: %w: name a writable directory on the disk to measure, such as /data in the image", err)
 	}
+	if err := o.locateServer(ctx); err != nil {
+		return nil, err
+	}
 	machine := system.DescribeMachine(o.Dir)
 	machine.LoadPolicy = system.SetLoadPolicy()
 	s := &Session{
@@ -109,6 +112,7 @@ func Measure(ctx context.Context, sc Scenario) (_ *report.Report, err error) {
 		},
 		Progress: &Progress{w: o.Progress, terminal: o.Terminal},
 	}
+	s.describeServer()
 	if len(o.EngineFlags) > 0 {
 		s.AddSetting("engine flags", strings.Join(o.EngineFlags, " "))
 	}

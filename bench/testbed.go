@@ -166,8 +166,23 @@ func (s *Testbed) StartLoad(ctx context.Context, o load.Options) (*child.Generat
 	if len(o.Targets) == 0 {
 		o.Targets = s.Targets
 	}
+	if s.System.Name == report.Server {
+		o.Receipts = s.receiptsPath()
+	}
 	SetDefault(&o.Run, s.Run)
 	return child.StartGenerator(ctx, s.Options.Child, o)
+}
+
+// receiptsPath returns the file with the ids of all sends that the server at --url has accepted.
+func (s *Testbed) receiptsPath() string { return filepath.Join(s.dir, "receipts") }
+
+// API returns a client of the system with its first key. The caller must close it.
+func (s *Testbed) API() (*load.SvixAPI, error) {
+	key := "" // a forwarder has none
+	if len(s.System.Keys) > 0 {
+		key = s.System.Keys[0]
+	}
+	return load.NewSvixAPI(s.System.URL, key, string(s.Options.CA))
 }
 
 // Counts returns the receiver's counters.

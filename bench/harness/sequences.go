@@ -43,6 +43,9 @@ func (s *SequenceSet) Export() Sequences {
 // Number n is bit n%64 of word n/64.
 type Sequences []uint64
 
+// Has reports whether n is in s.
+func (s Sequences) Has(n uint32) bool { return int(n/64) < len(s) && s[n/64]&(1<<(n%64)) != 0 }
+
 // CountMissing counts the numbers in s that other lacks.
 func (s Sequences) CountMissing(other Sequences) (count uint64) {
 	for i, w := range s {

@@ -81,6 +81,9 @@ func (r *Report) measures() []measure {
 	}
 	var rated, rest, quantiles []measure
 	for _, m := range Metrics {
+		if m.Name == Lost && slices.ContainsFunc(r.Rounds, Round.ExplainsMissing) {
+			m.Title = "missing"
+		}
 		switch {
 		case !names[m.Name]:
 		case m.Rated:

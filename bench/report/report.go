@@ -117,6 +117,9 @@ type Round struct {
 
 	// FirstFailure is the error of the first failed request, if any.
 	FirstFailure string `json:"first_failure,omitempty"`
+	// MissingCause is an error that the server has recorded for a missing send, or the reason why the
+	// server could not be asked.
+	MissingCause string `json:"missing_cause,omitempty"`
 }
 
 // A Distribution is a histogram in milliseconds, by its quantiles.
@@ -214,6 +217,11 @@ const (
 	NewShare         = "new_connections_percent"     // the first after a full handshake
 	ReceiverCPU      = "receiver_cpu_us_per_delivery"
 	BesideP99        = "beside_arrival_p99_ms" // for another flow through the same engine
+
+	// The states that a server at --url reports for the sends of Lost, or for a sample of them.
+	MissingPending = "missing_pending"
+	MissingFailed  = "missing_failed"  // no further attempt will be made
+	MissingUnknown = "missing_unknown" // no record, or a delivery that the receiver has not seen
 )
 
 // Metrics lists all metrics in table order.
@@ -243,6 +251,9 @@ var Metrics = []Metric{
 	{Repeated, "repeated keys", "", Neither, false},
 	{Arrived, "arrived", "", Neither, false},
 	{Lost, "lost", "", Lower, false},
+	{MissingPending, "missing, pending", "", Lower, false},
+	{MissingFailed, "missing, failed", "", Lower, false},
+	{MissingUnknown, "missing, unknown", "", Lower, false},
 	{Duplicates, "duplicates", "", Lower, false},
 	{Reordered, "reordered", "", Neither, false},
 	{Unacknowledged, "arrived without a 202", "", Neither, false},

@@ -97,7 +97,9 @@ func (r *Report) textTable(rows []row, terse bool) table {
 	t.labels = append(t.labels, system)
 	for _, m := range r.measures() {
 		title, shown := textTitles[m.Name]
-		m.Title = title
+		if m.Name != Lost { // its title depends on the rounds
+			m.Title = title
+		}
 		if c, ok := measureColumn(m, rows, terse || m.Name != DeliveredRate && m.Name != CPU && m.Name != StartTime); ok && shown {
 			t.columns = append(t.columns, c)
 		}

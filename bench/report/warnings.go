@@ -25,10 +25,7 @@ var inMemory = map[string]bool{"tmpfs": true, "ramfs": true}
 
 // Warnings returns reasons to distrust the results, the most serious first.
 func (r *Report) Warnings() []string {
-	var out []string
-	if lost := r.total(Lost); lost > 0 {
-		out = append(out, fmt.Sprintf("ACKNOWLEDGED SENDS LOST: %s", quantity(lost, "")))
-	}
+	out := r.lossWarnings()
 	if len(r.Rounds) == 0 {
 		out = append(out, "nothing was measured")
 	}
@@ -57,6 +54,43 @@ func (r *Report) Warnings() []string {
 		out = append(out, fmt.Sprintf("only %s of some systems: use --rounds 3 or more to estimate the noise", plural(n, "round")))
 	}
 	return out
+}
+
+// lossWarnings warns of the accepted sends that did not arrive. Where a server was asked about them,
+// only the unknown sends count as lost.
+func (r *Report) lossWarnings() (out []string) {
+	var lost, missing float64
+	for _, round := range r.Rounds {
+		if round.ExplainsMissing() {
+			missing += round.Values[Lost]
+			lost += round.Values[MissingUnknown]
+		} else if finite(round.Values[Lost]) {
+			lost += round.Values[Lost]
+		}
+	}
+	pending, failed, unknown := r.total(MissingPending), r.total(MissingFailed), r.total(MissingUnknown)
+	asked := pending + failed + unknown
+	if lost > 0 {
+		count := quantity(lost, "")
+		if asked < missing {
+			count = "at least " + count
+		}
+		out = append(out, "ACKNOWLEDGED SENDS LOST: "+count)
+	}
+	switch {
+	case asked > 0:
+		out = append(out, fmt.Sprintf("%s acknowledged sends did not arrive. The server was asked about %s: %s pending, %s failed, %s unknown",
+			quantity(missing, ""), quantity(asked, ""), quantity(pending, ""), quantity(failed, ""), quantity(unknown, "")))
+	case missing > 0:
+		out = append(out, quantity(missing, "")+" acknowledged sends did not arrive, and the server could not be asked whether they are lost")
+	}
+	return out
+}
+
+// ExplainsMissing reports whether the benchmark has tried to ask the server about missing sends.
+func (round Round) ExplainsMissing() bool {
+	_, ok := round.Values[MissingUnknown]
+	return ok
 }
 
 // ceilingWarnings warns of each system, except Direct, that came near the generator's limit.
@@ -108,7 +142,11 @@ func (round Round) remark() string {
 			parts = append(parts, quantity(v, "")+" "+words)
 		}
 	}
-	add(Lost, "LOST")
+	if round.ExplainsMissing() {
+		add(Lost, "missing ("+cmp.Or(round.MissingCause, "the server has recorded no failure")+")")
+	} else {
+		add(Lost, "LOST")
+	}
 	add(Refused, "refused")
 	add(Failed, "failed")
 	add(Duplicates, "duplicates")

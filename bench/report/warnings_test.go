@@ -1,6 +1,7 @@
 package report
 
 import (
+	"maps"
 	"strings"
 	"testing"
 )
@@ -18,6 +19,14 @@ func TestWarnings(t *testing.T) {
 		}
 	}
 	check("ACKNOWLEDGED SENDS LOST: 1", func(r *Report) { r.Rounds[7].Values[Lost] = 1 })
+	asked := func(pending, unknown float64) func(*Report) {
+		return func(r *Report) {
+			maps.Copy(r.Rounds[7].Values, map[string]float64{Lost: 5, MissingPending: pending, MissingFailed: 0, MissingUnknown: unknown})
+		}
+	}
+	check("LOST: 2\n5 acknowledged sends did not arrive. The server was asked about 5: 3 pending, 0 failed, 2 unknown", asked(3, 2))
+	check("LOST: at least 2", asked(1, 2))
+	check("could not be asked", asked(0, 0))
 	check("3 requests matched no send", func(r *Report) { r.Rounds[2].Values[Strangers] = 3 })
 	check("in memory", func(r *Report) { r.Machine.Filesystem = "ramfs" })
 	check("repeat it on an idle machine", func(r *Report) { r.Machine.LoadAverage = "0.51" })

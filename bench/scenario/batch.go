@@ -30,6 +30,9 @@ func (b *Batch) Complete() error {
 
 // Execute implements bench.Scenario.
 func (b *Batch) Execute(ctx context.Context, s *bench.Session) error {
+	if err := probeSend(ctx, s); err != nil {
+		return err
+	}
 	b.traffic().describe(s)
 	s.AddSetting("connections with batches", b.Connections)
 	s.AddSetting("connections with single sends", b.SingleConnections)

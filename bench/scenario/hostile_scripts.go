@@ -141,7 +141,7 @@ func (h *hostiles) Start(ctx context.Context) error {
 func (h *hostiles) run(ctx context.Context) error {
 	for ctx.Err() == nil {
 		for i := 0; i < h.count && clock.Sleep(ctx, time.Second/5/time.Duration(h.count)) == nil; i++ {
-			if err := h.api.Send(ctx, hostileUID(i), mark.Mark{}); err != nil && ctx.Err() == nil {
+			if _, err := h.api.Send(ctx, hostileUID(i), mark.Mark{}); err != nil && ctx.Err() == nil {
 				return err
 			}
 		}

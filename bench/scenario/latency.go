@@ -48,6 +48,10 @@ func (l *Latency) Complete() error {
 
 // Execute implements bench.Scenario.
 func (l *Latency) Execute(ctx context.Context, s *bench.Session) error {
+	l.announceOverload(s)
+	if err := probeSend(ctx, s); err != nil {
+		return err
+	}
 	l.describe(s)
 	s.AddSetting("connections", l.Connections)
 	s.AddSetting("connections beyond saturation", l.OverloadConnections)
@@ -79,6 +83,16 @@ func (l *Latency) Execute(ctx context.Context, s *bench.Session) error {
 		}
 	}
 	return nil
+}
+
+// announceOverload prints a notice if the run will saturate the system, which --rate does not suggest.
+func (l *Latency) announceOverload(s *bench.Session) {
+	highest := slices.Max(l.Shares)
+	if l.Saturation > 0 && highest < 100 {
+		return
+	}
+	s.Progress.Line("after the load of --rate, this run saturates the %s, with loads of up to %g %% of the saturation rate; for one fixed rate alone, use bench throughput --rate",
+		l.SystemUnderTest(), highest)
 }
 
 // at measures every system at a rate.

@@ -69,6 +69,7 @@ func smallOptions(t *testing.T, systems ...string) bench.Options {
 		Rounds:     1,
 		Warmup:     new(50 * time.Millisecond),
 		Duration:   300 * time.Millisecond,
+		ProbeWait:  30 * time.Second,
 		DrainWait:  30 * time.Second,
 		SettleWait: 250 * time.Millisecond,
 	}

@@ -28,6 +28,9 @@ func (p *Payload) Complete() error {
 
 // Execute implements bench.Scenario.
 func (p *Payload) Execute(ctx context.Context, s *bench.Session) error {
+	if err := probeSend(ctx, s); err != nil {
+		return err
+	}
 	t := Traffic{Lanes: p.Lanes}
 	t.describe(s)
 	s.AddSetting("connections", p.Connections)

@@ -149,7 +149,8 @@ func startWaitingPolls(ctx context.Context, st *bench.Testbed, api *load.SvixAPI
 		failure := context.Cause(waiting)
 		end(nil)
 		_, err := load.ForEach(ctx, 0, applications, func(ctx context.Context, i int) error { // a message ends the polls
-			return api.Send(ctx, load.ApplicationUID(i), mark.Mark{})
+			_, err := api.Send(ctx, load.ApplicationUID(i), mark.Mark{})
+			return err
 		})
 		running.Wait()
 		return cmp.Or(failure, err)

@@ -107,7 +107,7 @@ func (a *SaaS) Execute(ctx context.Context, s *bench.Session) error {
 	population := load.Population{Applications: a.Applications, Seed: a.Seed}
 	hosts := population.FirstEndpoints()[a.Applications]
 	sockets := hosts / 2 // many connections have closed before the last host is contacted
-	if a.ReceiverListen != "" {
+	if a.For(report.Server).ReceiverListen != "" {
 		sockets += 2 * hosts // for each port
 	}
 	if err := checkDescriptors(sockets, "--applications"); err != nil {
@@ -115,6 +115,9 @@ func (a *SaaS) Execute(ctx context.Context, s *bench.Session) error {
 	}
 	if _, err := os.Stat(keyFileOf(a.ReceiverCA)); err != nil && slices.Contains(a.Systems, report.Server) {
 		return fmt.Errorf("bench: --receiver-ca: %w: name the file that bench ca has written, or run that first", err)
+	}
+	if err := a.probe(ctx, s); err != nil {
+		return err
 	}
 	a.describe(s, hosts)
 	at := report.Load{Axis: "applications", Value: float64(a.Applications)}
@@ -153,7 +156,7 @@ func (a *SaaS) receiver(system string, hosts int) target.Options {
 	if system == report.Server {
 		o.Names, o.Authority = false, keyFileOf(a.ReceiverCA)
 	}
-	if a.ReceiverListen != "" {
+	if a.For(system).ReceiverListen != "" {
 		o.Names, o.TLSTargets, o.Hosts = false, hosts, 1
 	}
 	return o

@@ -39,19 +39,12 @@ func (r *saasRound) run(ctx context.Context) (round report.Round, err error) {
 	st := r.measurement.Testbed
 	r.population.Prefix = fmt.Sprintf("bench-%08x-", st.Run)
 	r.endpoints = r.population.FirstEndpoints()
-	key := "" // a forwarder has none
-	if len(st.System.Keys) > 0 {
-		key = st.System.Keys[0]
-	}
-	if r.api, err = load.NewSvixAPI(st.System.URL, key, string(st.Options.CA)); err != nil {
+	if r.api, err = st.API(); err != nil {
 		return round, err
 	}
 	defer r.api.Close()
 	if st.System.Name == report.Server {
 		st.System.NoMetrics = true
-		if err := r.api.Recognize(); err != nil {
-			return round, fmt.Errorf("the server at --url does not respond as Svix's API does, so the key was not sent: %w", err)
-		}
 		defer func() { err = errors.Join(err, r.removeApplications(context.WithoutCancel(ctx))) }()
 	}
 	firstRate, err := r.prepare(ctx)
@@ -68,26 +61,20 @@ func (r *saasRound) run(ctx context.Context) (round report.Round, err error) {
 // prepare creates the applications and sends each a message, so that no trial has a first contact,
 // as on a server that has run for a while. It returns the rate of those deliveries.
 func (r *saasRound) prepare(ctx context.Context) (rate float64, err error) {
-	if err := r.probe(ctx); err != nil {
-		return 0, err
-	}
 	count := r.population.Applications
 	r.session.Progress.Status("creating %d applications …", count)
-	if r.created, err = load.ForEach(ctx, 1, count, r.create); err != nil {
+	if r.created, err = load.ForEach(ctx, 0, count, r.create); err != nil {
 		return 0, fmt.Errorf("create the applications: %w", err)
 	}
 	const batch = 250 // applications; the server has up to two batches to deliver
 	began := clock.Now()
-	for first := 1; first < count; first += batch {
+	for first := 0; first < count; first += batch {
 		r.session.Progress.Status("contacting each host: %d of %d", r.endpoints[first], r.endpoints[count])
 		if _, err := load.ForEach(ctx, first, min(first+batch, count), r.greet); err != nil {
 			return 0, fmt.Errorf("send a first message: %w", err)
 		}
-		want := uint64(r.endpoints[first])
-		if c, err := r.awaitReached(ctx, want, r.scenario.DrainWait); err != nil {
+		if err := r.awaitGreetings(ctx, uint64(r.endpoints[first])); err != nil {
 			return 0, err
-		} else if c.Reached < want {
-			return 0, fmt.Errorf("only %d of the first %d hosts got their message: see the server's failed attempts", c.Reached, want)
 		}
 	}
 	hosts := uint64(r.endpoints[count])
@@ -96,36 +83,18 @@ func (r *saasRound) prepare(ctx context.Context) (rate float64, err error) {
 		accepted.Add(sequence)
 	}
 	r.total = load.Result{Attempted: hosts, Accepted: hosts, AcceptedMarks: accepted.Export()}
-	_, err = r.awaitReached(ctx, hosts, r.scenario.DrainWait)
+	err = r.awaitGreetings(ctx, hosts)
 	return bench.PerSecond(hosts, clock.Now().Sub(began)), err
 }
 
-// probe checks with the first application that the server reaches and trusts the receiver.
-func (r *saasRound) probe(ctx context.Context) error {
-	r.created = 1
-	if err := r.create(ctx, 0); err != nil {
-		if errors.Is(err, load.ErrKeyRefused) {
-			r.created = 0
-			return fmt.Errorf("%w: check --api-key", err)
-		}
-		return fmt.Errorf("create the first application, with the endpoint %s: %w", r.measurement.Testbed.Targets[0], err)
+// awaitGreetings returns an error unless that many hosts get their first message.
+func (r *saasRound) awaitGreetings(ctx context.Context, hosts uint64) error {
+	const patience = 30 * time.Second
+	c, err := r.awaitReached(ctx, hosts, patience)
+	if err == nil && c.Reached < hosts {
+		return fmt.Errorf("only %d of the first %d hosts got their message: see the server's failed attempts", c.Reached, hosts)
 	}
-	if err := r.greet(ctx, 0); err != nil {
-		return fmt.Errorf("send the first message: %w", err)
-	}
-	wait := r.scenario.DrainWait / 2
-	c, err := r.awaitReached(ctx, 1, wait)
-	if err != nil || c.Reached > 0 {
-		return err
-	}
-	advice := "the server did not connect: allow it to deliver to that address (Harepost: --dev or --egress-allow), or set --receiver-listen to one that it reaches"
-	switch {
-	case c.Strangers > 0:
-		advice = "the server changed the payload, which must arrive as it was sent"
-	case c.Connections > 0:
-		advice = "the server connected but sent no request: restart it so that it trusts the certificate authority in " + r.scenario.ReceiverCA
-	}
-	return fmt.Errorf("the first message did not arrive at %s within %s; %s", r.measurement.Testbed.Targets[0], wait, advice)
+	return err
 }
 
 func (r *saasRound) create(ctx context.Context, app int) error {
@@ -139,7 +108,8 @@ func (r *saasRound) create(ctx context.Context, app int) error {
 // greet sends an application its first message. Its sequence numbers are its endpoints' numbers.
 func (r *saasRound) greet(ctx context.Context, app int) error {
 	m := mark.Mark{Run: r.measurement.Testbed.Run, Sequence: uint32(r.endpoints[app]), SentAt: clock.Now()}
-	return r.api.Send(ctx, r.population.UID(app), m)
+	_, err := r.api.Send(ctx, r.population.UID(app), m)
+	return err
 }
 
 func (r *saasRound) removeApplications(ctx context.Context) error {

@@ -35,6 +35,7 @@ type strictSvix struct {
 	endpoints map[string][]string // by the application's uid
 	keys      map[string]bool     // idempotency keys and event ids
 	messages  int
+	failures  []map[string]any // the attempts that got no response
 }
 
 // startStrictSvix starts a server that trusts the PEM certificates in ca.
@@ -48,6 +49,10 @@ func startStrictSvix(t *testing.T, ca []byte) *strictSvix {
 	routes.HandleFunc("DELETE /api/v1/app/{app}", s.deleteApp)
 	routes.HandleFunc("POST /api/v1/app/{app}/endpoint", s.createEndpoint)
 	routes.HandleFunc("POST /api/v1/app/{app}/msg", s.createMessage)
+	routes.HandleFunc("GET /api/v1/app/{app}/msg/{msg}/endpoint", func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, `{"data":[]}`) })
+	routes.HandleFunc("GET /api/v1/app/{app}/attempt/msg/{msg}", func(w http.ResponseWriter, _ *http.Request) {
+		json.NewEncoder(w).Encode(map[string]any{"data": s.failures})
+	})
 	routes.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
 		t.Errorf("Svix has no route %s %s", r.Method, r.URL)
 		w.WriteHeader(http.StatusNotFound)
@@ -74,7 +79,7 @@ func (s *strictSvix) accept(w http.ResponseWriter, r *http.Request, fields any, 
 	}
 	w.WriteHeader(status)
 	w.(http.Flusher).Flush()
-	io.WriteString(w, "{}")
+	io.WriteString(w, `{"id":"1"}`)
 }
 
 func (s *strictSvix) createApp(w http.ResponseWriter, r *http.Request) {
@@ -117,7 +122,13 @@ func (s *strictSvix) createMessage(w http.ResponseWriter, r *http.Request) {
 func (s *strictSvix) deliver(url string, payload []byte) {
 	for range 2 {
 		resp, err := s.client.Post(url, "application/json", bytes.NewReader(payload))
-		if err != nil || resp.Body.Close() != nil || resp.StatusCode == http.StatusOK {
+		if err != nil {
+			s.mu.Lock()
+			defer s.mu.Unlock()
+			s.failures = append(s.failures, map[string]any{"status": 2, "response": err.Error()})
+			return
+		}
+		if resp.Body.Close() != nil || resp.StatusCode == http.StatusOK {
 			return
 		}
 	}
@@ -133,7 +144,11 @@ func (s *strictSvix) wantNoApplications() {
 	}
 }
 
-const smallSaaSApplications = 12
+const (
+	smallSaaSApplications = 12
+	// smallSaaSFirstMessages precede the load: the test delivery, and one for each application.
+	smallSaaSFirstMessages = 1 + smallSaaSApplications
+)
 
 // smallSaaS returns a short scenario for a server at --url, and the certificate to trust.
 func smallSaaS(t *testing.T) (*SaaS, []byte) {
@@ -155,7 +170,7 @@ func TestSaaSDrivesAnyServerWithSvixRoutes(t *testing.T) {
 		r, err := bench.Measure(t.Context(), a)
 		must.NoError(t, err)
 		server.wantNoApplications()
-		if want := 2 * (server.messages - smallSaaSApplications); len(server.keys) != want || want == 0 {
+		if want := 2 * (server.messages - smallSaaSFirstMessages); len(server.keys) != want || want == 0 {
 			t.Errorf("%d idempotency keys and event ids, want %d", len(server.keys), want)
 		}
 		if v := r.Rounds[0].Values; v[report.Arrived] != v[report.Accepted] || v[report.Failed]+v[report.Strangers] > 0 {
@@ -172,7 +187,7 @@ func TestSaaSRemovesItsApplicationsWhenInterrupted(t *testing.T) {
 	defer interrupt()
 	server := startStrictSvix(t, ca)
 	server.onMessage = func(number int) {
-		if number > smallSaaSApplications {
+		if number > smallSaaSFirstMessages {
 			interrupt()
 		}
 	}
@@ -188,7 +203,7 @@ func TestSaaSNamesTheAuthorityThatTheServerLacks(t *testing.T) {
 	t.Parallel()
 	a, _ := smallSaaS(t)
 	server := startStrictSvix(t, nil)
-	a.URL, a.DrainWait = server.url, 6*time.Second
+	a.URL = server.url
 	if _, err := bench.Measure(t.Context(), a); err == nil || !strings.Contains(err.Error(), "trusts the certificate authority in "+a.ReceiverCA) {
 		t.Errorf("Measure returned %v", err)
 	}

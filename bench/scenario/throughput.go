@@ -28,6 +28,9 @@ func (t *Throughput) Complete() error {
 
 // Execute implements bench.Scenario.
 func (t *Throughput) Execute(ctx context.Context, s *bench.Session) error {
+	if err := probeSend(ctx, s); err != nil {
+		return err
+	}
 	t.describe(s)
 	if err := s.MeasureCeiling(ctx, t.plan(&t.Options, "", report.Load{}, t.Connections[0]).Generator); err != nil {
 		return err

@@ -14,7 +14,7 @@ import (
 )
 
 // With --receiver-url, bench can measure a server that delivers only to verified HTTPS hosts. A run
-// in which the server accepts nothing fails.
+// with an unknown key fails.
 func TestReleaseCheckBenchMeasuresProductionServer(t *testing.T) {
 	t.Parallel()
 	const host = "bench.example.net"
@@ -54,7 +54,7 @@ func TestReleaseCheckBenchMeasuresProductionServer(t *testing.T) {
 			t.Errorf("%v, first failure %q", v, round.FirstFailure)
 		}
 	}
-	if r := bench("hp_live_unknown"); r.Status == exitOK || !strings.Contains(r.Stderr, "nothing was accepted") {
+	if r := bench("hp_live_unknown"); r.Status != exitFailed || !strings.Contains(r.Stderr, "check --api-key") {
 		t.Errorf("with an unknown key: status %d\n%s", r.Status, r.Stderr)
 	}
 }

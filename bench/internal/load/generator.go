@@ -28,6 +28,7 @@ type generator struct {
 	writer   *requestWriter
 	next     atomic.Uint64 // sequence number of the next send
 	accepted *harness.SequenceSet
+	receipts *receiptLog // nil without Options.Receipts
 
 	measuring atomic.Bool
 	stopping  atomic.Bool
@@ -47,7 +48,7 @@ type generator struct {
 // Generate loads the system for Warmup plus Duration and waits for outstanding responses. It calls
 // notify, if not nil, a few times per second and at both ends of the measurement. Refused and
 // failed requests are counted in the result; they are not errors.
-func Generate(ctx context.Context, o Options, notify func(Progress)) (Result, error) {
+func Generate(ctx context.Context, o Options, notify func(Progress)) (_ Result, err error) {
 	if err := o.validate(); err != nil {
 		return Result{}, err
 	}
@@ -65,6 +66,12 @@ func Generate(ctx context.Context, o Options, notify func(Progress)) (Result, er
 	l.next.Store(o.First)
 	if l.roots, err = CertPool(o.CA); err != nil {
 		return Result{}, err
+	}
+	if o.Receipts != "" {
+		if l.receipts, err = openReceiptLog(o.Receipts); err != nil {
+			return Result{}, err
+		}
+		defer func() { err = errors.Join(err, l.receipts.close()) }()
 	}
 	senders, err := l.connect(ctx)
 	if err != nil {

@@ -68,6 +68,8 @@ type Options struct {
 	Seed     uint64        `json:"seed"`        // seeds the Poisson arrivals
 	// First is the first sequence number, so that one receiver can count several loads.
 	First uint64 `json:"first,omitempty"`
+	// Receipts, if set, is a file to which the [Receipt] of each accepted send is appended.
+	Receipts string `json:"receipts,omitempty"`
 	// Stop, when closed, ends the load early. Requests in flight finish, and those due count as unsent.
 	Stop <-chan struct{} `json:"-"`
 }

@@ -112,8 +112,8 @@ func isRefusal(status int) bool {
 	return status == http.StatusTooManyRequests || status == http.StatusServiceUnavailable
 }
 
-// eachResult calls result with the status of each send in a batch response; 202 if accepted.
-func eachResult(body []byte, result func(i, status int)) error {
+// eachResult calls result with each item of a batch response, and its status; 202 if accepted.
+func eachResult(body []byte, result func(i, status int, item []byte)) error {
 	var results []byte
 	err := jsonscan.EachMember(body, func(name, value []byte) error {
 		if string(name) == `"results"` {
@@ -127,7 +127,7 @@ func eachResult(body []byte, result func(i, status int)) error {
 	return jsonscan.EachElement(results, func(i int, item []byte) error {
 		status, err := statusOfResult(item)
 		if err == nil {
-			result(i, status)
+			result(i, status, item)
 		}
 		return err
 	})

@@ -13,7 +13,7 @@ func TestEachResultParsesStatuses(t *testing.T) {
 	check := func(body string, want ...int) {
 		t.Helper()
 		var got []int
-		err := eachResult([]byte(body), func(i, status int) {
+		err := eachResult([]byte(body), func(i, status int, _ []byte) {
 			if i != len(got) {
 				t.Errorf("%s: result %d comes as number %d", body, len(got), i)
 			}
@@ -28,7 +28,7 @@ func TestEachResultParsesStatuses(t *testing.T) {
 	check(`{"x":[1], "results" : [ {"status":"queued"} , {"error":"overloaded","detail":"e","status":503,"retry_after":1},
 		{"error":"a \"status\":202","status":400},{"error":"without a number"} ] }`+"\n", 202, 503, 400, 0)
 	for _, bad := range []string{``, `[]`, `{}`, `{"results":{}}`, `{"results":[{]}`, `{"results":[{} {}]}`, `{"results":[7]}`, `{"results":[{"status":1.5}]}`} {
-		if err := eachResult([]byte(bad), func(int, int) {}); err == nil {
+		if err := eachResult([]byte(bad), func(int, int, []byte) {}); err == nil {
 			t.Errorf("%s was accepted", bad)
 		}
 	}

@@ -233,7 +233,7 @@ func (s *sender) count(a response) (accepted int) {
 		return s.countBatch(a)
 	case taken:
 		for i := range each {
-			s.accept(s.first+uint32(i), s.payloadBytes)
+			s.accept(i, s.payloadBytes, a.body)
 		}
 		return each
 	case isRefusal(a.status):
@@ -247,23 +247,40 @@ func (s *sender) count(a response) (accepted int) {
 	return 0
 }
 
-func (s *sender) accept(sequence uint32, payload int) {
-	if s.gen.accepted.Add(sequence) { // a repetition is not another send
-		s.accepted.Add(1)
-		s.payload += uint64(payload)
+// accept records send i of the current request. result is its part of the response.
+func (s *sender) accept(i, payload int, result []byte) {
+	if !s.gen.accepted.Add(s.first + uint32(i)) {
+		return // a repetition is not another send
 	}
+	s.accepted.Add(1)
+	s.payload += uint64(payload)
+	if s.gen.receipts != nil {
+		s.gen.receipts.add(s.receipt(i, result))
+	}
+}
+
+// receipt returns the receipt of send i of the current request.
+func (s *sender) receipt(i int, result []byte) Receipt {
+	o := &s.gen.options
+	r := Receipt{Sequence: s.first + uint32(i), ID: idOf(result)}
+	if o.Population != nil {
+		r.App, r.Endpoint = o.Population.UID(s.gen.writer.zipf.application(s.first)), i
+	} else {
+		r.Key = int(s.first) / max(o.Batch, 1) % len(o.Keys) // as requestWriter.write chooses it
+	}
+	return r
 }
 
 func (s *sender) countBatch(a response) (accepted int) {
 	each := s.gen.sendsFrom(s.first)
 	seen := 0
-	err := eachResult(a.body, func(i, status int) {
+	err := eachResult(a.body, func(i, status int, item []byte) {
 		seen++
 		switch {
 		case i >= each:
 		case status == http.StatusAccepted:
 			accepted++
-			s.accept(s.first+uint32(i), s.payloadBytes/each)
+			s.accept(i, s.payloadBytes/each, item)
 		case isRefusal(status):
 			s.refused.Add(1)
 		default:

@@ -1,6 +1,7 @@
 package load
 
 import (
+	"bytes"
 	"context"
 	"crypto/tls"
 	"encoding/json"
@@ -20,8 +21,8 @@ import (
 	"github.com/harepost/harepost/bench/internal/mark"
 )
 
-// A SvixAPI prepares and removes the applications of a load. Creating and sending use only
-// what Svix's own server has. It is safe for concurrent use.
+// A SvixAPI prepares and removes the applications of a load, and looks up its sends. Creating
+// applications and messages needs only what Svix's own server has. It is safe for concurrent use.
 type SvixAPI struct {
 	url, key string
 	client   *fasthttp.HostClient
@@ -29,6 +30,9 @@ type SvixAPI struct {
 
 // ErrKeyRefused is the error for a 401.
 var ErrKeyRefused = errors.New("the server refused the key")
+
+// errNotFound is the error for a 404 of the API itself, as opposed to the page of a proxy.
+var errNotFound = errors.New("not found")
 
 // svixWorkers is the number of concurrent requests, enough to share a log's syncs.
 const svixWorkers = 128
@@ -47,6 +51,11 @@ func NewSvixAPI(url, key, ca string) (*SvixAPI, error) {
 		MaxIdleConnDuration: 2 * time.Second, // before the server closes it
 		MaxConns:            math.MaxInt,     // each waiting poll has one
 	}}, err
+}
+
+// WithKey returns a client that shares a's connections and uses another key.
+func (a *SvixAPI) WithKey(key string) *SvixAPI {
+	return &SvixAPI{url: a.url, key: key, client: a.client}
 }
 
 // Close closes the connections.
@@ -69,9 +78,20 @@ func (a *SvixAPI) Recognize() error {
 func (a *SvixAPI) Create(ctx context.Context, uid string, targets []string) error {
 	err := a.call(ctx, fasthttp.MethodPost, "/api/v1/app", fmt.Appendf(nil, `{"name":%q,"uid":%[1]q}`, uid), fasthttp.StatusCreated)
 	for i := 0; i < len(targets) && err == nil; i++ {
-		err = a.call(ctx, fasthttp.MethodPost, "/api/v1/app/"+uid+"/endpoint", fmt.Appendf(nil, `{"url":%q,"uid":"e%d"}`, targets[i], i), fasthttp.StatusCreated)
+		err = a.createEndpoint(ctx, uid, i, targets[i])
 	}
 	return err
+}
+
+// createEndpoint creates an endpoint, and approves its URL if the server has --restrict-endpoints.
+func (a *SvixAPI) createEndpoint(ctx context.Context, app string, index int, target string) error {
+	var created struct{ NeedsApproval bool }
+	path := "/api/v1/app/" + app + "/endpoint"
+	err := a.fetch(ctx, fasthttp.MethodPost, path, fmt.Appendf(nil, `{"url":%q,"uid":"e%d"}`, target, index), &created, fasthttp.StatusCreated)
+	if err != nil || !created.NeedsApproval {
+		return err
+	}
+	return a.call(ctx, fasthttp.MethodPatch, fmt.Sprintf("%s/e%d", path, index), fmt.Appendf(nil, `{"url":%q,"trustUrl":true}`, target), fasthttp.StatusOK)
 }
 
 // SetFilter gives an application's first endpoint a filter, which only Harepost has.
@@ -85,9 +105,21 @@ func (a *SvixAPI) SetScript(ctx context.Context, uid, statements string) error {
 	return a.call(ctx, fasthttp.MethodPatch, "/api/v1/app/"+uid+"/endpoint/e0/transformation", body, fasthttp.StatusNoContent)
 }
 
-// Send creates a message with the smallest payload.
-func (a *SvixAPI) Send(ctx context.Context, uid string, m mark.Mark) error {
-	return a.SendSized(ctx, uid, m, FixedSize(mark.MinPayloadBytes))
+// Send creates a message with the smallest payload. The receipt is for the first endpoint.
+func (a *SvixAPI) Send(ctx context.Context, uid string, m mark.Mark) (Receipt, error) {
+	var created struct{ ID string }
+	body := new(requestWriter).appendMessageBody(nil, m, mark.MinPayloadBytes)
+	err := a.fetch(ctx, fasthttp.MethodPost, "/api/v1/app/"+uid+"/msg", body, &created, fasthttp.StatusAccepted)
+	return Receipt{ID: created.ID, App: uid}, err
+}
+
+// SendOnce creates a send of Harepost's own API, which gets a single attempt of at most timeout.
+func (a *SvixAPI) SendOnce(ctx context.Context, target string, m mark.Mark, timeout time.Duration) (Receipt, error) {
+	var response json.RawMessage
+	body := fmt.Appendf(nil, `{"target":%q,"body":%s,"delivery":{"max_attempts":1,"timeout_ms":%d}}`,
+		target, mark.AppendPayload(nil, mark.MinPayloadBytes, m), timeout.Milliseconds())
+	err := a.fetch(ctx, fasthttp.MethodPost, "/v1/send", body, &response, fasthttp.StatusAccepted)
+	return Receipt{ID: idOf(response)}, err
 }
 
 // SendSized creates a message with a payload of one of the sizes.
@@ -107,8 +139,8 @@ func (a *SvixAPI) call(ctx context.Context, method, path string, body []byte, wa
 }
 
 // fetch makes a request, and repeats it for up to ResponseWait while the server asks for that. A
-// request in flight outlasts ctx, so that nothing is created after the caller has cleaned up. It
-// decodes the response into out, unless that is nil.
+// request in flight outlasts the cancellation of ctx, so that nothing is created after the caller
+// has cleaned up, but not its deadline. It decodes the response into out, unless either is empty.
 func (a *SvixAPI) fetch(ctx context.Context, method, path string, body []byte, out any, want ...int) error {
 	var req fasthttp.Request
 	var resp fasthttp.Response
@@ -120,12 +152,16 @@ func (a *SvixAPI) fetch(ctx context.Context, method, path string, body []byte, o
 		req.SetBodyRaw(body)
 	}
 	for began := clock.Now(); ; {
-		if err := a.client.DoTimeout(&req, &resp, ResponseWait); err != nil {
+		timeout := ResponseWait
+		if deadline, ok := ctx.Deadline(); ok {
+			timeout = min(timeout, time.Until(deadline))
+		}
+		if err := a.client.DoTimeout(&req, &resp, timeout); err != nil {
 			return fmt.Errorf("%s %s: %w", method, path, err)
 		}
 		status := resp.StatusCode()
 		if slices.Contains(want, status) {
-			if out == nil {
+			if out == nil || len(resp.Body()) == 0 {
 				return nil
 			}
 			return json.Unmarshal(resp.Body(), out)
@@ -133,8 +169,11 @@ func (a *SvixAPI) fetch(ctx context.Context, method, path string, body []byte, o
 		if status == fasthttp.StatusUnauthorized {
 			return ErrKeyRefused
 		}
+		if status == fasthttp.StatusNotFound && json.Valid(resp.Body()) {
+			return fmt.Errorf("%s %s: %w: %#.500q", method, path, errNotFound, bytes.TrimSpace(resp.Body()))
+		}
 		if !isRefusal(status) || clock.Now().Sub(began) > ResponseWait {
-			return fmt.Errorf("%s %s: status %d, want %d: %.200q", method, path, status, want[0], resp.Body())
+			return fmt.Errorf("%s %s: status %d, want %d: %#.500q", method, path, status, want[0], bytes.TrimSpace(resp.Body()))
 		}
 		if err := clock.Sleep(ctx, 10*refusedPause); err != nil {
 			return err
