@@ -27,8 +27,8 @@ func ambiguousTarget(target []byte) bool {
 // errPathLeavesAPI is the response to a path for which leavesAPI is true.
 var errPathLeavesAPI = &problem.Problem{
 	Status:  fasthttp.StatusBadRequest,
-	Message: "invalid path",
-	Detail:  `its ".." segments, encoded or not, lead out of this API, so a proxy could take it for another path: remove them`,
+	Message: errMalformedHTTP.Message,
+	Detail:  `the ".." segments of its path, encoded or not, lead out of this API, so a proxy could take it for another path: remove them`,
 }
 
 var dotsAndSlashes = strings.NewReplacer("%2e", ".", "%2E", ".", "%2f", "/", "%2F", "/")

@@ -183,7 +183,7 @@ func TestProxyForwardsRequestTargetUnchanged(t *testing.T) {
 func TestNothingThatAClientSendsCostsTheConnectionToTheLeader(t *testing.T) {
 	t.Parallel()
 	_, follower, _, p := startPair(t)
-	key, body := follower.account(), later("http://127.0.0.1:9/hook", "")
+	key, body := follower.account(), later("http://127.0.0.1:9000/hook", "")
 	sized := fmt.Sprintf("Content-Length: %d\r\n\r\n%s", len(body), body)
 	for _, c := range []struct {
 		line, rest string
