@@ -28,9 +28,8 @@ func (all ids) add(kind string, added ...string) {
 
 // A company is an account.
 type company struct {
-	key   string
-	ids   ids
-	quiet *customer // has a dead endpoint, and no step changes it
+	key string
+	ids ids
 }
 
 // A customer is an application.
@@ -72,7 +71,7 @@ func (c *customer) path(rng *rand.Rand, route string) string {
 func (o *oldWorld) populate(rng *rand.Rand) {
 	other := decode[created](o.world, o.call("POST", "/v1/accounts", object{"name": "other"}, 201))
 	first, second := o.addCompany(o.key, o.accountID), o.addCompany(other.Key, other.AccountID)
-	first.quiet = o.addCustomerOf(first, deadHost, rng)
+	o.addCustomerOf(first, deadHost, rng)
 	o.addCustomerOf(second, oneOf(rng, o.hosts...).name, rng)
 	o.requireEveryRoute(rng, o.addCustomerOf(second, goodHost, rng))
 
@@ -142,27 +141,21 @@ func (o *oldWorld) addCustomerOf(of *company, host string, rng *rand.Rand) *cust
 	return c
 }
 
-// pickCustomer returns a customer that steps may change.
-func (o *oldWorld) pickCustomer(rng *rand.Rand) *customer {
-	return pick(rng, o.customers, func(c *customer) bool { return c != c.company.quiet })
-}
+func (o *oldWorld) pickCustomer(rng *rand.Rand) *customer { return oneOf(rng, o.customers...) }
 
 func (o *oldWorld) goQuiet(rng *rand.Rand) { o.pickCustomer(rng).isQuiet = true }
 
 func (o *oldWorld) createMessages(rng *rand.Rand) {
 	for _, c := range o.customers {
-		if !c.isQuiet && c != c.company.quiet && rng.IntN(2) == 0 {
+		if !c.isQuiet && rng.IntN(2) == 0 {
 			o.createMessage(c, rng)
 		}
 	}
 }
 
-// createMessage returns the id of a new message, or "" if it was refused.
-func (o *oldWorld) createMessage(c *customer, rng *rand.Rand) string {
+func (o *oldWorld) createMessage(c *customer, rng *rand.Rand) {
 	body := object{"eventType": "aged", "eventId": fmt.Sprint("event", len(o.journal)), "payload": object{"a": 1}}
-	id := o.write(c.company, "POST", c.path(rng, appPath+"/msg"), body).ID
-	c.ids.add("msg", id)
-	return id
+	c.ids.add("msg", o.write(c.company, "POST", c.path(rng, appPath+"/msg"), body).ID)
 }
 
 func (o *oldWorld) send(rng *rand.Rand) {

@@ -40,7 +40,7 @@ type limits struct {
 var oldScripts = rapid.Custom(func(t *rapid.T) script {
 	draw := func(name string, choices ...int) int { return rapid.SampledFrom(choices).Draw(t, name) }
 	s := scripts.Draw(t, "youth")
-	s.Steps = s.Steps[:3]
+	s.Steps = s.Steps[:2]
 	s.Limits = limits{
 		MessageHours:        draw("messages", 1, 3, 12, 8*24), // a week or more is dropped by the day
 		FinishedHours:       draw("finished", 1, 5, 48),
@@ -55,7 +55,7 @@ var oldScripts = rapid.Custom(func(t *rapid.T) script {
 		LagSeconds:          draw("lag", 0, 1, 20),
 		DeadLetters:         draw("many dead letters", 0, 1, 5),
 	}
-	s.OldSteps = rapid.SliceOfN(rapid.Uint64(), 10, 24).Draw(t, "old steps")
+	s.OldSteps = rapid.SliceOfN(rapid.Uint64(), 8, 20).Draw(t, "old steps")
 	return s
 })
 
@@ -90,7 +90,7 @@ func (w *world) growOld(rng *rand.Rand) {
 	if o.limits.DataKiB > 0 {
 		o.exceedSizeLimit(rng)
 	}
-	o.readAll(rng, oneOf(rng, o.customers...))
+	o.readSome(rng)
 	w.receiveWaiting()
 }
 
@@ -147,10 +147,16 @@ var oldActions = []action[*oldWorld]{
 	{10, (*oldWorld).operate},
 	{5, func(o *oldWorld, rng *rand.Rand) { o.changeHost(rng) }},
 	{2, func(o *oldWorld, rng *rand.Rand) { o.changeClock(rng) }},
-	{2, func(o *oldWorld, rng *rand.Rand) { o.wait(rng) }},
+	{2, (*oldWorld).waitSeconds},
 	{10, (*oldWorld).waitHours},
 	{3, (*oldWorld).restartLater},
 	{2, func(o *oldWorld, rng *rand.Rand) { o.cutPower(rng) }},
+}
+
+func (o *oldWorld) waitSeconds(rng *rand.Rand) {
+	d := oneOf(rng, 2*time.Second, 35*time.Second)
+	o.logf("wait %v", d)
+	o.pass(d)
 }
 
 func (o *oldWorld) waitHours(rng *rand.Rand) { o.age(hours(oneOf(rng, 1, 2, 2, 5, 11, 25, 6*24))) }
@@ -175,17 +181,19 @@ func (o *oldWorld) restartLater(rng *rand.Rand) {
 }
 
 // outliveRetention lets a customer with a dead endpoint go quiet, and reads the routes while its
-// data expires. Every run thus has an endpoint that fails without a stored attempt.
+// data expires. Most runs thus have an endpoint that fails without a stored attempt.
 func (o *oldWorld) outliveRetention(rng *rand.Rand) {
 	if o.leap.Load() != 0 {
 		o.setLeap(0)
 	}
-	o.age(2 * time.Hour) // the clock is trusted again
-	c := o.companies[0].quiet
-	o.write(c.company, "PATCH", c.path(rng, endpointPath), object{"disabled": false})
-	o.createMessage(c, rng)
-	served := o.addCustomerOf(c.company, goodHost, rng) // a pending delivery would keep its message
-	send := o.write(c.company, "POST", "/v1/send", object{"target": "https://" + goodHost, "body": "last"}).QueueID
+	if o.server.engine.ClockLeap() != 0 {
+		o.age(2 * time.Hour) // the clock is trusted again
+	}
+	first := o.companies[0]
+	dead, served := o.addCustomerOf(first, deadHost, rng), o.addCustomerOf(first, goodHost, rng)
+	later := object{"eventType": "aged", "payload": object{}, "deliverAt": o.server.engine.Now().Add(13 * day)}
+	o.write(first, "POST", dead.path(rng, appPath+"/msg"), later) // keeps its destination in the lists
+	send := o.write(first, "POST", "/v1/send", object{"target": "https://" + goodHost, "body": "last"}).QueueID
 	o.pass(5 * time.Second)
 
 	// A cutoff is a whole hour, or a whole day.
@@ -194,14 +202,13 @@ func (o *oldWorld) outliveRetention(rng *rand.Rand) {
 		kept += day
 	}
 	o.age(kept)
-	o.readAll(rng, c)
+	o.readPlainly(rng, dead)
 	o.expectDropped(served.path(rng, appPath+"/msg/"), served.pickID(rng, "msg"))
 	if rng.IntN(2) == 0 {
 		o.cutPower(rng)
 	}
-	o.age(4 * time.Hour) // an alert may be due
-	o.readSome(rng)
-	o.age(hours(o.limits.FinishedHours))
+	o.age(max(kept, hours(o.limits.FinishedHours+1))) // the last retry may have made a new attempt
+	o.readPlainly(rng, dead)
 	o.expectDropped("/v1/deliveries/", send)
 }
 

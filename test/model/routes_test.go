@@ -74,11 +74,13 @@ var otherStatus = map[string]int{
 func (o *oldWorld) requireEveryRoute(rng *rand.Rand, c *customer) {
 	var missed []string
 	for _, r := range routes() {
-		token := c.company.key
-		if !slices.Contains(r.schemes, "apiKey") && !slices.Contains(r.schemes, "organization") {
-			token = adminToken
+		if r.isDocument() {
+			if o.checked[r.path] > 0 { // by an earlier run
+				continue
+			}
+			o.checked[r.path]++
 		}
-		res := o.read(token, c.path(rng, r.path), r.requiredQuery())
+		res := o.read(r.tokenOf(c.company), c.path(rng, r.path), r.requiredQuery())
 		if want := cmp.Or(otherStatus[r.path], http.StatusOK); res.StatusCode() != want {
 			missed = append(missed, fmt.Sprintf("GET %s: status %d, want %d: %s", r.path, res.StatusCode(), want, res.Body()))
 		}
@@ -86,6 +88,21 @@ func (o *oldWorld) requireEveryRoute(rng *rand.Rand, c *customer) {
 	if len(missed) > 0 {
 		o.failf("addCompany or addCustomerOf must create the subjects of these routes:\n%s", strings.Join(missed, "\n"))
 	}
+}
+
+// isDocument reports whether a route serves an OpenAPI document, which is large and never changes.
+func (r route) isDocument() bool { return strings.HasSuffix(r.path, "/openapi.json") }
+
+func (r route) acceptsKey() bool {
+	return slices.Contains(r.schemes, "apiKey") || slices.Contains(r.schemes, "organization")
+}
+
+// tokenOf returns a company's key if the route accepts it, and otherwise the admin token.
+func (r route) tokenOf(c *company) string {
+	if r.acceptsKey() {
+		return c.key
+	}
+	return adminToken
 }
 
 func (r route) requiredQuery() url.Values {
@@ -115,30 +132,33 @@ func (r route) drawQuery(rng *rand.Rand, c *customer) url.Values {
 	return query
 }
 
-// readAll reads every route for a customer.
-func (o *oldWorld) readAll(rng *rand.Rand, c *customer) { o.readRoutes(rng, c, 1) }
+// readPlainly reads every route without a filter, which could hide the customer.
+func (o *oldWorld) readPlainly(rng *rand.Rand, c *customer) {
+	for _, r := range routes() {
+		if !r.isDocument() {
+			o.read(r.tokenOf(c.company), c.path(rng, r.path), r.requiredQuery())
+		}
+	}
+	o.checkErrors(o.server)
+}
 
-// readSome reads about an eighth of the routes for some customer.
-func (o *oldWorld) readSome(rng *rand.Rand) { o.readRoutes(rng, oneOf(rng, o.customers...), 8) }
-
-// readRoutes reads one in every oneIn routes, as the company, the operator or the customer.
-func (o *oldWorld) readRoutes(rng *rand.Rand, c *customer, oneIn int) {
+// readSome reads about an eighth of the routes, as a company, the operator or a customer.
+func (o *oldWorld) readSome(rng *rand.Rand) {
+	c := o.pickCustomer(rng)
 	portal := o.request(c.company.key, "POST", c.path(rng, "/api/v1/auth/app-portal-access/{app}"), object{})
 	tokens := map[string]string{
-		"apiKey": c.company.key, "organization": c.company.key, "adminToken": adminToken,
+		"adminToken":  adminToken,
 		"application": decode[created](o.world, portal.Body()).Token,
 	}
 	for _, r := range routes() {
-		if rng.IntN(oneIn) > 0 || strings.HasSuffix(r.path, "/openapi.json") { // large, and never changes
+		if rng.IntN(8) > 0 || r.isDocument() {
 			continue
 		}
-		token, query := c.company.key, r.drawQuery(rng, c)
-		if len(r.schemes) > 0 {
+		token, query := r.tokenOf(c.company), r.drawQuery(rng, c)
+		if r.acceptsKey() {
 			token = cmp.Or(tokens[oneOf(rng, r.schemes...)], token)
 		}
-		if !slices.Contains(r.schemes, "apiKey") && slices.Contains(r.schemes, "adminToken") {
-			token = adminToken
-		} else if token == adminToken && rng.IntN(2) == 0 {
+		if r.acceptsKey() && token == adminToken && rng.IntN(2) == 0 {
 			query.Set("account_id", oneOf(rng, "all", c.company.ids["accounts"][0]))
 		}
 		o.read(token, c.path(rng, r.path), query)
