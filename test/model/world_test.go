@@ -277,7 +277,10 @@ func (w *world) noteHealth(r *request) {
 	case r.result.succeeded():
 		e.failingSince, e.streak = time.Time{}, period{}
 	default:
-		e.failingSince, e.streak = cmp.Or(e.failingSince, now), period{cmp.Or(e.streak.first, now), now}
+		e.failingSince = cmp.Or(e.failingSince, now)
+		if d.pending() { // the statistics count no attempt of a canceled delivery
+			e.streak = period{cmp.Or(e.streak.first, now), now}
+		}
 		e.firstFailure = cmp.Or(e.firstFailure, now)
 		e.overdue = e.overdue || now.Sub(e.failingSince) >= disableAfter
 	}
