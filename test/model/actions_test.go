@@ -238,6 +238,9 @@ func (w *world) setPaused(e *endpoint, paused bool) {
 	verb := map[bool]string{true: "pause", false: "resume"}[paused]
 	w.logf("%s %s", verb, e.name)
 	w.call("POST", "/v1/destinations/flow:"+e.id+"/"+verb, nil, 200)
+	if e.paused && !paused {
+		e.resumedAt = time.Now()
+	}
 	e.paused = paused
 }
 

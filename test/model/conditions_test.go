@@ -106,7 +106,8 @@ func (w *world) expectConditions() (x expectation) {
 		if h := &e.health; !e.disabled && !e.paused && e.blocker() == nil {
 			isDown := !leapt && h.isLasting() && (h.refused || h.succeededAt.IsZero())
 			x.add(isDown, h.mayFail || leapt && !h.failedAt.IsZero(), "customer's endpoint_failing", e.id)
-			x.add(false, h.mayFail && hasPending, "customer's destination_throttled", "flow:"+e.id)
+			startsSlowly := time.Since(e.resumedAt) < time.Minute // with a backlog that the pause has made late
+			x.add(false, (h.mayFail || startsSlowly) && hasPending, "customer's destination_throttled", "flow:"+e.id)
 			x.add(false, h.mayFail && hasPending, "customer's deliveries_overdue", "flow:"+e.id) // behind a breaker
 		}
 	}

@@ -36,6 +36,7 @@ type endpoint struct {
 	overdue      bool           // it has just failed after failing for disableAfter
 	streak       period         // its failures since a success, a change or a start
 	reportedAt   time.Time      // of the last operational webhook about one of its attempts
+	resumedAt    time.Time      // true time
 	webhooks     map[string]int // operational webhooks that its changes must cause, by type
 }
 
