@@ -23,7 +23,7 @@ eventually() {
 }
 
 # prints is true if the output of a command, whatever its status, matches a pattern.
-prints() { grep -E -- "$1" <<<"$("${@:2}" 2>&1)"; }
+prints() { grep -E -- "$1" <<<"$("${@:2}" 2>&1 || true)"; }
 received() { grep -E -- "$1" /var/log/nginx/requests; }
 ready() { eventually curl -fsS --max-time 20 http://127.0.0.1:8080/readyz; }
 delivers() { harepost send http://10.0.0.5:3000/hook --data '{}' --wait; }
