@@ -321,8 +321,11 @@ func TestPathThatLeavesItsAPIIsRefused(t *testing.T) {
 	s.do("POST", "/api/v1/app", key, `{"name":"Acme","uid":"acme"}`).want(201)
 	const body = `{"url":"https://example.com/hook"}`
 	request := func(method, path string) string {
-		return s.raw(fmt.Sprintf("%s %s HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer %s\r\nContent-Length: %d\r\nConnection: close\r\n\r\n%s",
-			method, path, key, len(body), body))
+		c := s.dial() // the OpenAPI checker knows neither the sub-path nor /v1/fan-out
+		defer c.Close()
+		fmt.Fprintf(c, "%s %s HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer %s\r\nContent-Length: %d\r\nConnection: close\r\n\r\n%s",
+			method, path, key, len(body), body)
+		return readAll(t, c)
 	}
 	for _, line := range []string{
 		"PUT /v1/fan-out/app/acme/endpoint/..%2f..%2f..%2f..%2f..%2fin",
