@@ -172,3 +172,15 @@ func TestChunkedBodyReleasesWhatItDoesNotNeed(t *testing.T) {
 	}
 	s.awaitBodyBytes("after the responses", 0)
 }
+
+func TestSmallChunkedBodyDoesNotWaitForSlowUploads(t *testing.T) {
+	t.Parallel()
+	s := startServer(t, Options{BatchBytes: mebi, RequestBytes: mebi, AccountBodyBytes: mebi, BodyBytesPerSecond: 1, ReadTimeout: time.Hour, bodyWait: time.Hour}, nil)
+	key := s.account()
+	s.head("/v1/send/batch", key, "Transfer-Encoding: chunked")
+	s.awaitBodyBytes("a slow upload holds the account's share", mebi)
+	c := s.head("/v1/send/batch", key, "Transfer-Encoding: chunked\r\n\r\n2\r\n[]\r\n0") // in one write
+	if resp, text := readResponse(t, "POST /v1/send/batch", bufio.NewReader(c)); resp.StatusCode != 202 {
+		t.Errorf("%d %s", resp.StatusCode, text)
+	}
+}

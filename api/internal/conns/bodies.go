@@ -90,19 +90,25 @@ type bodyReservation struct {
 	reserved atomic.Int64 // bytes held in the bodyBudget
 	arrived  atomic.Int64 // bytes read while it is in bodyBudget.arriving
 	isListed atomic.Bool  // there
+
+	// hasLastChunk is set if the last read has ended like a chunked body. The connection's goroutine owns it.
+	hasLastChunk bool
 }
 
 // ReserveBody reserves n bytes for the current request's body. It reports false if they do not become
 // available within Config.BodyWait.
 func (c *Conn) ReserveBody(p Payer, n int64) bool {
-	b := &c.tracker.bodies
+	b, wait := &c.tracker.bodies, c.tracker.bodies.wait
+	if c.body.hasLastChunk {
+		wait = 0 // the whole body has come with its head, so it is small enough to do without a reservation
+	}
 	switch {
 	case p.IsCustomer():
-		if !c.reserveCustomerBody(p, n) {
+		if !c.reserveCustomerBody(p, n, wait) {
 			b.refusedCustomers.Inc()
 			return false
 		}
-	case p.Unverified && !c.reserveInboxBody(p, n), !p.Unverified && !c.awaitBody(p, n, b.wait):
+	case p.Unverified && !c.reserveInboxBody(p, n, wait), !p.Unverified && !c.awaitBody(p, n, wait):
 		b.refused.Inc()
 		return false
 	case p != Anonymous && !p.Unverified:
@@ -133,12 +139,11 @@ func (c *Conn) awaitBody(p Payer, n int64, wait time.Duration) bool {
 	return true
 }
 
-func (c *Conn) reserveInboxBody(p Payer, n int64) bool {
-	b := &c.tracker.bodies
-	if b.reserve(p, n) {
+func (c *Conn) reserveInboxBody(p Payer, n int64, wait time.Duration) bool {
+	if c.tracker.bodies.reserve(p, n) {
 		return true
 	}
-	for range max(b.wait/stallWait, 1) {
+	for range max(wait/stallWait, 1) {
 		if c.displaceStalled(p, n) {
 			return true
 		}
@@ -204,14 +209,14 @@ func (b *bodyBudget) isStalling(c *Conn, arrived int64, p Payer, n int64) bool {
 	return true
 }
 
-func (c *Conn) reserveCustomerBody(p Payer, n int64) bool {
+func (c *Conn) reserveCustomerBody(p Payer, n int64, wait time.Duration) bool {
 	c.SetPayer(p)
 	if c.keyed.Load() {
 		c.markBusy()
 	} else {
 		c.markIdle(keylessGrace)
 	}
-	return c.awaitBody(p, n, c.tracker.bodies.wait)
+	return c.awaitBody(p, n, wait)
 }
 
 // TrimBody releases what a body of n bytes, which has been read, does not need of its reservation. A

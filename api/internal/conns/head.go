@@ -1,5 +1,7 @@
 package conns
 
+import "bytes"
+
 // Read implements net.Conn.
 func (c *Conn) Read(p []byte) (int, error) {
 	if c.readBuffer == nil {
@@ -11,6 +13,7 @@ func (c *Conn) Read(p []byte) (int, error) {
 		return n, nil
 	}
 	n, err := c.Conn.Read(p)
+	c.body.hasLastChunk = bytes.HasSuffix(p[:n], []byte("\r\n0\r\n\r\n"))
 	if c.body.isListed.Load() {
 		c.body.arrived.Add(int64(n))
 	}
