@@ -151,6 +151,9 @@ func TestTrustedAccountLearnsTheRangeOfAPrivateName(t *testing.T) {
 	if a := s.do("POST", "/v1/send", key, `{"target":"http://metadata/"}`); a.status != 400 || strings.Contains(a.body, "--egress-allow") {
 		t.Errorf("a link-local name: %d %s", a.status, a.body)
 	}
+	if a := s.do("POST", "/v1/send", s.account(), `{"target":"http://169.254.1.1/"}`); a.status != 400 || strings.Contains(a.body, "--") {
+		t.Errorf("a link-local address of an untrusted account: %d %s", a.status, a.body)
+	}
 	if a := s.do("POST", "/v1/send", s.account(), `{"target":"http://app:3000"}`); a.status != 400 || strings.Contains(a.body, "172.") {
 		t.Errorf("an untrusted account: %d %s", a.status, a.body)
 	}

@@ -1,6 +1,7 @@
 package sendreq
 
 import (
+	"net/netip"
 	"strings"
 
 	"github.com/harepost/harepost/api/internal/problem"
@@ -32,9 +33,12 @@ func (r *Request) trustedTarget(raw string) (engine.Target, error) {
 const TrustAdvice = "the operator can trust the account with `harepost accounts set ACCOUNT --trusted`"
 
 // adviseTrust adds the next step to the refusal of a URL, if the account's trust is all that is missing.
+// It does not advise a way to a link-local address.
 func (r *Request) adviseTrust(raw string, p *problem.Problem) error {
-	if _, _, refused := r.parser.TrustedTargets.ParseWithCredentials(raw); refused == nil {
-		p.Detail = "to allow this URL, " + TrustAdvice + ", and allow a private address with the server's --egress-allow"
+	t, _, refused := r.parser.TrustedTargets.ParseWithCredentials(raw)
+	address, _ := netip.ParseAddr(t.Host) // invalid for a name
+	if refused == nil && !address.IsLinkLocalUnicast() {
+		p.Detail = "to allow this URL, " + TrustAdvice + "; if its address is private, the server's --egress-allow must have it too"
 	}
 	return p
 }
