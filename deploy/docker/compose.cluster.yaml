@@ -2,7 +2,7 @@
 # service to its own machine.
 #
 #	cd deploy/docker
-#	install -m 600 example.env .env
+#	install -m 600 example.env .env    # skip this line and the next if you have a .env
 #	echo "HAREPOST_ADMIN_TOKEN=$(openssl rand -hex 24)" >> .env
 #	echo "HAREPOST_JOIN_TOKEN=$(openssl rand -hex 24)" >> .env
 #	docker compose -f compose.cluster.yaml up --build

@@ -10,6 +10,7 @@ services:
     restart: unless-stopped
     environment:
       HAREPOST_ADMIN_TOKEN: ${HAREPOST_ADMIN_TOKEN:?set it in .env or export it, as in openssl rand -hex 24}
+      HAREPOST_JOIN_TOKEN: "" # .env may have the cluster's, which a single server refuses
     # Passes the variables of .env to the server, if that file exists: see example.env.
     env_file: ${SETTINGS_FILE:-example.env}
     # Lets the server reach a receiver on the Docker host.
