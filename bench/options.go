@@ -35,7 +35,7 @@ type Options struct {
 	URL            string   `name:"url" placeholder:"URL" help:"Measure this running server instead of starting one. It must be able to reach the receiver."`
 	Keys           []string `name:"api-key" sep:"," placeholder:"KEY" help:"API keys for the server at --url, used in turn."`
 	CA             []byte   `name:"ca" type:"filecontent" placeholder:"FILE" help:"PEM file with extra certificate authorities to trust for --url."`
-	ReceiverListen string   `name:"receiver-listen" placeholder:"HOST[:PORT]" help:"Address for the receiver to listen on. Default: 127.0.0.1, or for a server on another machine the local address that leads to it."`
+	ReceiverListen string   `name:"receiver-listen" placeholder:"HOST[:PORT]" help:"Address for the receiver to listen on. Default: 127.0.0.1, or for a server on another machine the local address on the route to it."`
 	ReceiverURL    string   `name:"receiver-url" placeholder:"URL" help:"Target URL for the server at --url, if it reaches the receiver through a TLS proxy on a verified domain."`
 
 	Engine       []string        `kong:"-"` // command that runs harepost; default: this program
