@@ -45,7 +45,8 @@ func leavesAPI(root string, path []byte) bool {
 		switch segment {
 		case "", ".":
 		case "..":
-			if depth--; depth < rootDepth {
+			depth--
+			if depth < rootDepth {
 				return true
 			}
 		default:

@@ -18,6 +18,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
 	"github.com/harepost/harepost/client/webhook"
+	"github.com/harepost/harepost/test/harnesstest"
 )
 
 // Event types, as receivers see them.
@@ -329,7 +330,7 @@ func TestEventWaitsForTheOperatorsAccount(t *testing.T) {
 		closeEngine(t, before)
 		slowSyncs := errorfs.InjectorFunc(func(op errorfs.Op) error {
 			if op.Kind == errorfs.OpFileSyncData && !strings.Contains(op.Path, "state") {
-				time.Sleep(3 * time.Second)
+				harnesstest.InjectDelay(3 * time.Second)
 			}
 			return nil
 		})

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"slices"
 	"strconv"
+	"testing/synctest"
 	"time"
 
 	"pgregory.net/rapid"
@@ -177,6 +178,7 @@ func (o *oldWorld) restartLater(rng *rand.Rand) {
 	o.receiveWaiting()
 	o.stopServer()
 	time.Sleep(downtime)
+	synctest.Wait()
 	o.startServer()
 }
 
