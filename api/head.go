@@ -27,7 +27,7 @@ func ambiguousTarget(target []byte) bool {
 // errPathLeavesAPI is the response to a path for which leavesAPI is true.
 var errPathLeavesAPI = &problem.Problem{
 	Status:  fasthttp.StatusBadRequest,
-	Message: errMalformedHTTP.Message,
+	Message: "malformed HTTP request",
 	Detail:  `the ".." segments of its path, encoded or not, lead out of this API, so a proxy could take it for another path: remove them`,
 }
 

@@ -141,6 +141,7 @@ var conditionalSeries = map[string]bool{
 var conditionalMetrics = map[string]bool{
 	"harepost_signature": true, // a field of listen --json
 	"harepost_data":      true, // a volume of Compose
+	"harepost_default":   true, // its network
 
 	// These need pending deliveries; package engine tests them.
 	"harepost_lane_pending": true, "harepost_lane_in_flight": true, "harepost_lane_oldest_due_age_seconds": true,
