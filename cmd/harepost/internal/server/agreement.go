@@ -9,6 +9,7 @@ import (
 	"reflect"
 	"slices"
 	"sync"
+	"time"
 )
 
 // The tag "nodes" of each flag says what the nodes of a cluster must agree on.
@@ -22,10 +23,36 @@ const (
 // secretHashRounds of PBKDF2 make it slow to guess a secret from its hash.
 const secretHashRounds = 100_000
 
+// maxHashWait is how long a check waits for those hashes. On a starved machine they take many seconds,
+// in which the leader would report the node as unreachable.
+const maxHashWait = 500 * time.Millisecond
+
 // shareSettings sets what this node compares with the others. The secrets are hashed on first use.
 func (srv *Server) shareSettings(cfg Config) {
 	if c := srv.cluster; c != nil {
-		c.settings.Store(new(sync.OnceValue(func() map[string]string { return cfg.sharedSettings(c.identity.ClusterID()) })))
+		c.settings.Store(new(onceInBackground(func() map[string]string { return cfg.sharedSettings(c.identity.ClusterID()) })))
+	}
+}
+
+// onceInBackground is sync.OnceValue, except that a call returns nil after maxHashWait. Nothing is
+// then compared. The goroutine that computes ends by itself.
+func onceInBackground(compute func() map[string]string) func() map[string]string {
+	var settings map[string]string
+	done := make(chan struct{})
+	start := sync.OnceFunc(func() {
+		go func() {
+			defer close(done)
+			settings = compute()
+		}()
+	})
+	return func() map[string]string {
+		start()
+		select {
+		case <-done:
+			return settings
+		case <-time.After(maxHashWait):
+			return nil
+		}
 	}
 }
 

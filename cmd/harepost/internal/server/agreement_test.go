@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/harepost/harepost/internal/condition"
@@ -55,4 +56,22 @@ func TestOutageMovesTheLeadershipAtMostOnceInTenMinutes(t *testing.T) {
 	} {
 		must.Equal(t, name, outageToLeave(&condition.List{Conditions: c.list}, "n1", now) != nil, c.want)
 	}
+}
+
+func TestSlowHashesDoNotBlockAComparisonOfSettings(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		computed := 0
+		get := onceInBackground(func() map[string]string {
+			computed++
+			time.Sleep(time.Minute)
+			return map[string]string{"join-token": "hash"}
+		})
+		if began := time.Now(); get() != nil || time.Since(began) != maxHashWait {
+			t.Errorf("the first call has taken %s", time.Since(began))
+		}
+		time.Sleep(time.Minute)
+		if settings := get(); len(settings) != 1 || computed != 1 {
+			t.Errorf("later the settings are %v, computed %d times", settings, computed)
+		}
+	})
 }
