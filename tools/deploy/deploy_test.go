@@ -53,22 +53,26 @@ func TestPrometheusAcceptsRules(t *testing.T) {
 }
 
 // variables substitutes sample values for Grafana's variables.
-var variables = strings.NewReplacer("$__rate_interval", "5m", "$__interval", "1m", "$instance", "x")
+var variables = strings.NewReplacer("$__rate_interval", "5m", "$__interval", "1m", "$__range", "3h", "$instance", "x")
 
 // Every panel has queries, and Prometheus can parse each.
 func TestPrometheusAcceptsDashboardQueries(t *testing.T) {
-	var dashboard struct {
-		Panels []struct {
-			Title   string
-			Type    string
-			Targets []struct{ Expr string }
-		}
+	type panel struct {
+		Title   string
+		Type    string
+		Targets []struct{ Expr string }
+		Panels  []panel // of a collapsed row
 	}
+	var dashboard panel
 	if err := json.Unmarshal(file(t, "grafana", "dashboard.json"), &dashboard); err != nil {
 		t.Fatal(err)
 	}
 	p, queries := parser.NewParser(parser.Options{}), 0
-	for _, panel := range dashboard.Panels {
+	panels := dashboard.Panels
+	for _, row := range dashboard.Panels {
+		panels = append(panels, row.Panels...)
+	}
+	for _, panel := range panels {
 		if len(panel.Targets) == 0 && panel.Type != "row" {
 			t.Errorf("panel %q has no query", panel.Title)
 		}
