@@ -17,6 +17,10 @@ type Change struct {
 	Delay     *time.Duration
 	NotBefore time.Time
 
+	// KeepRetries makes an additional attempt now. If that fails, the planned retries keep their number
+	// and their times.
+	KeepRetries bool
+
 	// Target is the new URL. With FromPrefix, it replaces only that beginning of the URL, such as
 	// "https://old.example.com" or "https://example.com/v1". Callbacks with that beginning
 	// follow their deliveries, and other URLs stay as they are.
@@ -61,12 +65,13 @@ func (c Change) MarshalJSON() ([]byte, error) {
 	set(c.Delivery != nil, "delivery", c.Delivery)
 	set(c.NeverExpires, "expires_at", nil)
 	set(!c.ExpiresAt.IsZero(), "expires_at", c.ExpiresAt)
+	set(c.KeepRetries, "keep_retries", true)
 	set(c.Replay, "replay", true)
 	return apicall.Encode(fields)
 }
 
 // RunNow makes the next attempt of a pending delivery due. A pause, a rate or an ordering key can
-// still delay it. RunNow returns ErrConflict if the delivery has ended.
+// still delay it. If it fails, it has used up a retry; see Change.KeepRetries. RunNow returns ErrConflict if the delivery has ended.
 func (c *Client) RunNow(ctx context.Context, queueID string) (Delivery, error) {
 	return c.control(ctx, queueID, "run")
 }

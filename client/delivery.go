@@ -100,7 +100,7 @@ type Attempt struct {
 	RemoteIP      *string    `json:"remote_ip"`
 
 	Target string `json:"target,omitempty"` // where it went, if not to the delivery's Target
-	Manual bool   `json:"manual,omitempty"` // a resend or a recovery of a message asked for it
+	Manual bool   `json:"manual,omitempty"` // a resend, a recovery or Change.KeepRetries asked for it
 
 	// Warnings say what was withheld from a message's request, or did not work as its script intended.
 	// The field is nil if there are none, and is a pointer for the same reason as ResponseHeaders.

@@ -53,6 +53,14 @@ type Job struct {
 	Change     json.RawMessage `json:"change,omitempty"`      // without the values of headers
 	SkipReason string          `json:"skip_reason,omitempty"` // in a dry run: why one of Skipped would be skipped
 	Warnings   []string        `json:"warnings,omitempty"`
+	Attempts   *JobAttempts    `json:"attempts,omitempty"` // only with KeepRetries, and until a restart or a failover
+}
+
+// JobAttempts counts the results of the attempts that a job has asked for, for its first 1,000 deliveries.
+type JobAttempts struct {
+	Delivered int64 `json:"delivered"`
+	Failed    int64 `json:"failed"`
+	Waiting   int64 `json:"waiting"` // the attempt has not ended yet
 }
 
 // A JobResend describes a job that resends messages to an endpoint. Such jobs start under /api/v1.

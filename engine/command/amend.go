@@ -4,6 +4,7 @@ import (
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/internal/stored/codec"
+	"github.com/harepost/harepost/engine/internal/stored/protocol"
 	"github.com/harepost/harepost/engine/job"
 	"github.com/harepost/harepost/engine/wire"
 )
@@ -21,6 +22,10 @@ type Amend struct {
 
 	Replay     bool // dead letters are changed too, and replayed
 	Amendments []Amendment
+
+	// KeepRetries makes an attempt that is brought forward a manual one, and keeps the planned attempt.
+	// It needs protocol.Release0_7.
+	KeepRetries bool
 }
 
 // An Amendment is the change of one delivery. It is skipped if it rests on a state that has changed.
@@ -55,6 +60,9 @@ func amendFields(c *codec.Coder, v *Amend) {
 		c.Int64(&m.From)
 		c.Count(&m.Edited, 1<<50)
 		c.SharedBytes(&m.Record)
+	}
+	if c.Optional(1, protocol.Release0_7, "keeping the retries", v.KeepRetries) {
+		c.Bool(&v.KeepRetries)
 	}
 }
 

@@ -58,6 +58,8 @@ func otherLayouts() map[string][]byte {
 			Account: 5, ID: delivery.ID{6}, EventType: "a", Payload: []byte("x"),
 			Lineage: 7, Polled: []fanout.Placement{{Endpoint: fanout.ID{8}}, {Endpoint: fanout.ID{9}, Undecided: true}},
 		}),
+		"job-keep":     putJob(job.Job{Kind: job.Change, Filter: first, Change: &amend.Change{NextAttemptAt: when, KeepRetries: true}}),
+		"amend-keep":   AppendAmend(nil, &Amend{Account: 5, At: 7, Amendments: []Amendment{{ID: delivery.ID{6}, Due: 7}}, KeepRetries: true}),
 		"erase-no-job": AppendErase(nil, &Erase{Account: 5, At: 8, Messages: []delivery.ID{{6}}}),
 		"control-ids":  AppendControl(nil, &Control{Kind: job.Purge, Account: 5, At: 7, IDs: []delivery.ID{{6}, {7}}}),
 		"queue-key":    AppendPutQueue(nil, &PutQueue{Account: 5, Name: "mail", At: 6, Change: queue.Change{KeyID: 7}}),

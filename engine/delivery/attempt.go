@@ -43,7 +43,7 @@ type Attempt struct {
 	// transport.Result.
 	ResponseHeaders []byte
 
-	Manual   bool // a resend or a recovery asked for it
+	Manual   bool // a resend, a recovery or a change that keeps the retries asked for it
 	Withheld bool // the endpoint's transformation, or its filter, has canceled the request
 
 	// Confidential means that the response and RemoteIP may reveal a script's variables or URL.

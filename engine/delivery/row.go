@@ -58,9 +58,8 @@ type Row struct {
 
 	Amended Amended
 
-	// For the delivery of a message.
 	Resends Resends
-	Arrived bool // an earlier attempt has succeeded, so the delivery ends as delivered
+	Arrived bool // an earlier attempt of its message has succeeded, so the delivery ends as delivered
 
 	// CutShort means that it is delivered because it was canceled after it had arrived. As with any
 	// canceled delivery, an attempt may still be in flight.

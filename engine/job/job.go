@@ -121,12 +121,18 @@ type Job struct {
 	// Change is set for that kind, without the values of its headers. It is shared and read-only.
 	Change *amend.Change
 
+	// Attempts is set for a change that keeps the retries, on the leader that has made it. It is not stored.
+	Attempts *Attempts
+
 	// Only a job of messages has these.
 	Messages  *fanout.Selection // takes the place of Filter; shared and read-only
 	Queued    bool              // it waits for an earlier job of its endpoint; not stored
 	Throttled bool              // it waits for its customer's budget; not stored
 	Error     string            // why the server canceled it
 }
+
+// Attempts counts the results of the attempts that a job has asked for, for its first 1,000 deliveries.
+type Attempts struct{ Delivered, Failed, Waiting int }
 
 // DeletesQueue reports whether the job cancels the deliveries of Filter.Queue until that is empty, and
 // then deletes it. No other cancellation has a period without both ends, so this needs no stored

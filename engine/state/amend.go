@@ -24,7 +24,7 @@ func (ap *applier) applyAmend(b *writeBatch, e *Entry, c command.Amend) error {
 	e.Effect, err = ap.step(b, &step, len(c.Amendments)+c.Skipped, func(effect *Effect) error {
 		for i := range c.Amendments {
 			m := &c.Amendments[i]
-			changed, err := ap.amend(b, &step, m, c.Replay, effect)
+			changed, err := ap.amend(b, &c, &step, m, effect)
 			if err != nil {
 				return fmt.Errorf("change %s: %w", m.ID, err)
 			}
@@ -40,9 +40,9 @@ func (ap *applier) applyAmend(b *writeBatch, e *Entry, c command.Amend) error {
 
 // amend changes a pending delivery, or replays a dead letter with the change. It reports whether it
 // has done either.
-func (ap *applier) amend(b *writeBatch, c *command.Control, m *command.Amendment, replay bool, effect *Effect) (bool, error) {
+func (ap *applier) amend(b *writeBatch, cmd *command.Amend, c *command.Control, m *command.Amendment, effect *Effect) (bool, error) {
 	row, p, ok, err := ap.findRow(b, c.Account, m.ID)
-	if !ok && err == nil && replay {
+	if !ok && err == nil && cmd.Replay {
 		return ap.replay(b, c, m.ID, m, effect)
 	}
 	if !ok {
@@ -75,7 +75,9 @@ func (ap *applier) amend(b *writeBatch, c *command.Control, m *command.Amendment
 		return ok, err
 	}
 	next.Lane.Destination, next.URL, w.UpdatedAt = rec.Destination(), rec.Target.URLHash(), c.At
-	if err := setDue(&w, was.Due, next.Due, m.From == 0); err != nil {
+	if cmd.KeepRetries && next.Due < was.Due {
+		w.Resends = delivery.Resends{Waiting: 1, Made: w.Resends.Made, Due: next.Due, HasPlan: true, Plan: was.Due}
+	} else if err := setDue(&w, was.Due, next.Due, m.From == 0); err != nil {
 		return false, err
 	}
 	if err := ap.rewrite(b, &p, &w); err != nil {

@@ -129,7 +129,7 @@ func (ap *applier) recordStored(b *writeBatch, c *command.Attempt) (ignored bool
 	}
 	givenUp := c.Status.Final()
 	edited := settleOvertaken(&w, c)
-	settleAttempt(&w, c)
+	settleAttempt(&w, c, rec.OfMessage())
 	if givenUp && !c.Status.Final() {
 		dropCallbacks(c) // they report an end
 	}

@@ -182,21 +182,23 @@ func (ap *applier) takePending(b *writeBatch, a account.ID, f *Stored) (was Requ
 	return was, inLane, errors.Join(err, ap.removePending(b, &f.place, delivery.Retrying, false))
 }
 
-// settleAttempt decides what follows an attempt of a message's delivery that was resent or has
-// arrived before. It updates the row, and the status and due time in c. The worker's own decision
+// settleAttempt decides what follows an attempt of a delivery that has manual attempts, or whose
+// message has arrived before. It updates the row, and the status and due time in c. The worker's own decision
 // can be out of date, because a resend may be applied while an attempt is in flight.
-func settleAttempt(w *delivery.Row, c *command.Attempt) {
+func settleAttempt(w *delivery.Row, c *command.Attempt, ofMessage bool) {
 	if rs := &w.Resends; rs.Waiting > 0 {
 		r := wire.NewReader(c.Record)
 		if made := delivery.ReadAttempt(&r); made.Manual {
 			rs.Waiting, rs.Made = rs.Waiting-1, rs.Made+1
-			if made.Outcome == delivery.OutcomeRejected && made.HTTPStatus != 0 {
+			if ofMessage && made.Outcome == delivery.OutcomeRejected && made.HTTPStatus != 0 {
 				rs.HasPlan = false // the receiver has aborted the message
 			}
 		} else {
 			rs.HasPlan, rs.Plan = rs.HasPlan && c.Status == delivery.Retrying, c.NextDue
 		}
-		if c.Status == delivery.Delivered {
+		if c.Status == delivery.Delivered && !ofMessage { // a send is never repeated on purpose
+			rs.Waiting, rs.HasPlan = 0, false
+		} else if c.Status == delivery.Delivered {
 			w.Arrived, rs.HasPlan = true, false
 		}
 		switch {

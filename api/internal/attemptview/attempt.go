@@ -62,7 +62,7 @@ type Attempt struct {
 	// The URL that the attempt went to, if that is not the delivery's `target`. A send's target can be changed, and so can an
 	// endpoint's URL between the attempts of a message, whose `target` is the URL of its last attempt.
 	Target string `json:"target,omitzero" schema:"maxLength: 65536"`
-	// A resend or a recovery of a message asked for the attempt. Absent otherwise.
+	// A resend, a recovery or keep_retries asked for the attempt, so it has used up no retry. Absent otherwise.
 	Manual bool `json:"manual,omitzero" schema:"const: true"`
 	// What was withheld from a message's request, or did not work as its script meant it, and what to do. Absent if there are none.
 	Warnings []string `json:"warnings,omitzero" schema:"items: {maxLength: 1000}, maxItems: 8"`

@@ -16,8 +16,10 @@ import (
 
 // runDelivery handles POST /v1/deliveries/{id}/run, and returns 202 with the delivery.
 func (h *Handlers) runDelivery(c *web.Call) error {
-	return h.controlOne(c, fasthttp.StatusAccepted, func(_ context.Context, a engine.AccountID, id engine.DeliveryID) (engine.Delivery, error) {
-		return h.Engine.Change(c.Context, a, id, &engine.Change{NextAttemptAt: h.Engine.Now(), CountsRunning: true})
+	in := c.OptionalBody()
+	change := engine.Change{NextAttemptAt: h.Engine.Now(), CountsRunning: true, KeepRetries: in.Field("keep_retries").Bool()}
+	return h.controlOne(c, in, fasthttp.StatusAccepted, func(_ context.Context, a engine.AccountID, id engine.DeliveryID) (engine.Delivery, error) {
+		return h.Engine.Change(c.Context, a, id, &change)
 	})
 }
 
@@ -132,6 +134,8 @@ type changeJSON struct {
 	NeverExpires bool `json:"never_expires,omitzero"`
 	// Dead letters are changed too, and replayed.
 	Replay bool `json:"replay,omitzero"`
+	// The attempts are manual ones, which use up no planned retry.
+	KeepRetries bool `json:"keep_retries,omitzero" schema:"examples: [true]"`
 }
 
 type prefixJSON struct {
@@ -143,6 +147,7 @@ func showChange(c *engine.Change) *changeJSON {
 	v := &changeJSON{
 		Target: c.Target.URL, RemoveHeaders: c.RemoveHeaders, PolicyFields: c.PolicyFields,
 		NotBefore: c.NextAttemptAt, ExpiresAt: c.ExpiresAt, NeverExpires: c.SetsExpiry && c.ExpiresAt.IsZero(), Replay: c.Replay,
+		KeepRetries: c.KeepRetries,
 	}
 	if c.From.Host != "" {
 		v.Target, v.Prefix = "", &prefixJSON{c.From.URL, c.Target.URL}

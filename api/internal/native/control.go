@@ -5,6 +5,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"github.com/harepost/harepost/api/internal/fields"
 	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/api/internal/web"
@@ -27,24 +28,24 @@ func (h *Handlers) ListDeadLetters(c *web.Call) error {
 
 // ReplayDelivery handles POST /v1/deliveries/{id}/replay and returns 202 with the delivery.
 func (h *Handlers) ReplayDelivery(c *web.Call) error {
-	return h.controlOne(c, fasthttp.StatusAccepted, h.Engine.Replay)
+	return h.controlOne(c, c.OptionalBody(), fasthttp.StatusAccepted, h.Engine.Replay)
 }
 
 // CancelDelivery handles POST /v1/deliveries/{id}/cancel and returns 200 with the delivery.
 func (h *Handlers) CancelDelivery(c *web.Call) error {
-	return h.controlOne(c, fasthttp.StatusOK, h.Engine.Cancel)
+	return h.controlOne(c, c.OptionalBody(), fasthttp.StatusOK, h.Engine.Cancel)
 }
 
 // A deliveryControl is an engine operation on one delivery.
 type deliveryControl func(context.Context, engine.AccountID, engine.DeliveryID) (engine.Delivery, error)
 
 // controlOne applies do to the delivery in the path and responds with the result.
-func (h *Handlers) controlOne(c *web.Call, status int, do deliveryControl) error {
+func (h *Handlers) controlOne(c *web.Call, in *fields.Body, status int, do deliveryControl) error {
 	id, err := engine.ParseDeliveryID(c.PathValue("id"))
 	if err != nil {
 		return problem.ErrNotFound
 	}
-	w, err := c.OptionalBody().Finish()
+	w, err := in.Finish()
 	if err != nil {
 		return err
 	}

@@ -105,10 +105,11 @@ type jobJSON struct {
 	// Deliveries not yet processed, also after the job is canceled; null while they are being counted.
 	Remaining *int64 `json:"remaining" schema:"minimum: 0"`
 	// Maximum deliveries per second; null if the job runs as fast as it can without delaying other work.
-	Rate   *int        `json:"rate_per_second" schema:"minimum: 1, maximum: 1000000"`
-	Filter filterJSON  `json:"filter" schema:"$ref: Filter"`
-	Change *changeJSON `json:"change,omitzero"`
-	Resend *resendJSON `json:"resend,omitzero"`
+	Rate     *int             `json:"rate_per_second" schema:"minimum: 1, maximum: 1000000"`
+	Filter   filterJSON       `json:"filter" schema:"$ref: Filter"`
+	Change   *changeJSON      `json:"change,omitzero"`
+	Attempts *jobAttemptsJSON `json:"attempts,omitzero"`
+	Resend   *resendJSON      `json:"resend,omitzero"`
 	// For the kind expunge, the application of the messages
 	App string `json:"app_id,omitzero" schema:"pattern: $AppID, examples: [app_371bc3eSyvxDvEKfbE4Lxogo9K2]"`
 	// Present for a job of the kind cancel that then deletes the queue of its filter
@@ -117,6 +118,13 @@ type jobJSON struct {
 	CreatedAt time.Time `json:"created_at"`
 	// When the job last made progress
 	UpdatedAt time.Time `json:"updated_at"`
+}
+
+// jobAttemptsJSON has the results of a change with keep_retries.
+type jobAttemptsJSON struct {
+	Delivered int `json:"delivered" schema:"minimum: 0"` // Deliveries that have arrived
+	Failed    int `json:"failed" schema:"minimum: 0"`    // Deliveries whose attempt has failed, or that have ended otherwise
+	Waiting   int `json:"waiting" schema:"minimum: 0"`   // Deliveries whose attempt has not ended yet
 }
 
 // resendJSON has the details of a job that resends messages.
@@ -147,7 +155,7 @@ func showJob(j *engine.Job) jobJSON {
 		v.ReplayID = v.ID
 	}
 	if j.Change != nil {
-		v.Change = showChange(j.Change)
+		v.Change, v.Attempts = showChange(j.Change), (*jobAttemptsJSON)(j.Attempts)
 	}
 	if v.Matched != nil {
 		v.Remaining = jsonenc.CountOrNull(j.Remaining())

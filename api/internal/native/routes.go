@@ -58,7 +58,7 @@ func (h *Handlers) routes() []web.Route {
 			ID: "runDelivery", Tag: "Dead letters and control", Summary: "Attempt a pending delivery now",
 			Description: "Makes the next attempt due, and ends its destination's wait for a probe or a Retry-After. A pause, a rate, a queue or an ordering " +
 				"key can still delay it. An attempt in flight counts as this one. No request body is required.",
-			OptionalIn: "Nothing", Out: web.Out(202, "Delivery", "The delivery is due."), Responses: []string{"Unchangeable"},
+			OptionalIn: "Run", Out: web.Out(202, "Delivery", "The delivery is due."), Responses: []string{"Unchangeable"},
 		}},
 		{Method: "POST", Path: "/v1/deliveries/change", Access: Account, Scope: web.Support, Handle: h.changeDeliveries, Doc: web.Doc{
 			ID: "changeDeliveries", Tag: "Dead letters and control", Summary: "Change pending deliveries by filter",

@@ -1303,6 +1303,10 @@ components:
       description: A bulk operation.
       properties: {warnings: {$ref: Warnings}}
       examples: [{job_id: job_0f3k7n9s2v1m4, replay_id: job_0f3k7n9s2v1m4, kind: replay, status: running, matched: 40000, done: 1200, skipped: 0, remaining: 38800, rate_per_second: 500, filter: {host: your-app.com, until: '2026-06-10T14:22:10.001Z'}, created_at: '2026-06-10T14:22:10Z', updated_at: '2026-06-10T14:22:12Z'}]
+    JobAttempts:
+      x-go: native.jobAttemptsJSON
+      description: For a recent change with keep_retries, how the attempts of its first 1,000 deliveries have ended. Absent after a restart or a failover.
+      examples: [{delivered: 2, failed: 1, waiting: 0}]
     JobResend:
       x-go: native.resendJSON
       description: The details of a job of the kind resend.
@@ -1319,11 +1323,19 @@ components:
         delivery: {$ref: Policy}
         expires_at: {type: [string, 'null'], format: date-time, description: The new expiry; null for never.}
         replay: {type: boolean, description: 'Also change a dead letter, and replay it. Default: false.'}
+        keep_retries: {type: boolean, description: 'Make an additional attempt now. If it fails, the planned retries keep their number and their times. Default: false.'}
       examples:
+        - {keep_retries: true}
         - {delay_ms: 3600000}
         - {not_before: '2026-06-11T08:00:00Z', expires_at: '2026-06-12T08:00:00Z'}
         - {target: https://your-app.com/v2/hook, headers: {X-Version: '2'}, delivery: {max_attempts: 10}}
         - {replace_prefix: {from: https://old.your-app.com, to: https://your-app.com/hooks}, replay: true}
+    Run:
+      type: object
+      description: How to run a delivery. The body may be omitted.
+      properties:
+        keep_retries: {type: boolean, description: 'Make an additional attempt now. If it fails, the planned retries keep their number and their times. Default: false.'}
+      examples: [{keep_retries: true}]
     PrefixChange:
       x-go: native.prefixJSON
       description: Replaces the beginning of a delivery's URL, and keeps the rest of its path and its query. Its callbacks follow if they have that beginning too. A job leaves other URLs alone.

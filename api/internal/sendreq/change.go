@@ -13,7 +13,7 @@ import (
 	"github.com/harepost/harepost/internal/weburl"
 )
 
-const changeFields = "target, replace_prefix, headers, delivery, delay_ms, not_before, expires_at and replay"
+const changeFields = "target, replace_prefix, headers, delivery, delay_ms, not_before, keep_retries, expires_at and replay"
 
 // A changeRequest decodes a change. It reads the fields that a send has too by the rules of a send.
 type changeRequest struct {
@@ -59,6 +59,10 @@ func (r *changeRequest) readChangeField(name []byte) (err error) {
 	case "expires_at": // null removes it
 		c.SetsExpiry = true
 		return r.readField(name)
+	case "keep_retries":
+		c.KeepRetries, _, err = r.ReadBool("keep_retries")
+		r.hasTime = r.hasTime || c.KeepRetries
+		return err
 	case "replay":
 		c.Replay, _, err = r.ReadBool("replay")
 		return err
@@ -124,6 +128,9 @@ func (r *changeRequest) finishChange(now time.Time) error {
 	c.SetHeaders, c.Policy, c.ExpiresAt = r.Send.Headers, r.Send.Policy, r.Send.ExpiresAt
 	if c.NextAttemptAt = r.Send.NotBefore; r.hasTime && c.NextAttemptAt.IsZero() {
 		c.NextAttemptAt = now
+	}
+	if c.KeepRetries && c.NextAttemptAt.After(now) {
+		return problem.Refused("keep_retries", "it makes an attempt now; leave out delay_ms and not_before")
 	}
 	for _, h := range c.SetHeaders {
 		if h.Value == weburl.Masked {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"reflect"
 	"time"
 
@@ -16,11 +17,18 @@ import (
 
 type deliveriesRunCmd struct {
 	pendingFlags `embed:""`
+	KeepRetries  bool `name:"keep-retries" help:"Make an additional attempt. If it fails, the planned retries keep their number and their times."`
 }
 
 // Run makes the deliveries due.
 func (c *deliveriesRunCmd) Run(sh *terminal.Shell, api *remote.Session) error {
-	return c.apply(sh, api, api.RunNow, changeAll(api, "run", "run", client.Change{Delay: new(time.Duration)}))
+	one, change := api.RunNow, client.Change{Delay: new(time.Duration), KeepRetries: c.KeepRetries}
+	if c.KeepRetries { // an older leader refuses this change, but would ignore the field at the route for running
+		one = func(ctx context.Context, id string) (client.Delivery, error) { return api.Change(ctx, id, change) }
+	} else if !api.JSON {
+		fmt.Fprintln(sh.Err, "An attempt that fails uses up a planned retry. To try a repair without that, add --keep-retries.")
+	}
+	return c.apply(sh, api, one, changeAll(api, "run", "run", change))
 }
 
 // changeAll returns the bulk operation for a change.

@@ -56,7 +56,7 @@ func (c *deadLettersReplayCmd) suggestRun(sh *terminal.Shell, api *remote.Sessio
 	if err != nil || *counted.Matched == 0 { // it is only a hint
 		return
 	}
-	text := "`harepost deliveries run --status retrying" + c.AccountFlag() + "`"
+	text := "`harepost deliveries run --keep-retries --status retrying" + c.AccountFlag() + "`"
 	if c.filterFlags != (filterFlags{Status: c.Status}) {
 		text += " with the same filter"
 	}

@@ -129,6 +129,13 @@ func printJob(sh *terminal.Shell, j client.Job) {
 	}
 	fmt.Fprintf(sh.Out, "%s %s, %s %s, %s %s, %s %s\n", p.Dim("matched"), matchedText(j.Matched), p.Dim("done"), terminal.CountText(j.Done),
 		p.Dim("skipped"), terminal.CountText(j.Skipped), p.Dim("remaining"), matchedText(j.Remaining))
+	if a := j.Attempts; a != nil {
+		label := "attempts:"
+		if counted := a.Delivered + a.Failed + a.Waiting; counted < j.Done {
+			label = "first " + terminal.CountText(counted) + " attempts:"
+		}
+		fmt.Fprintf(sh.Out, "%s %d delivered, %d failed, %d not ended yet\n", p.Dim(label), a.Delivered, a.Failed, a.Waiting)
+	}
 	fmt.Fprintf(sh.Out, "%s %s, %s %s\n", p.Dim("started"), terminal.MomentText(&j.CreatedAt, now), p.Dim("updated"), terminal.MomentText(&j.UpdatedAt, now))
 }
 
@@ -224,6 +231,7 @@ func follow(sh *terminal.Shell, api *remote.Session, j client.Job) (client.Job, 
 	case err != nil:
 		return j, api.Explain(err)
 	}
+	j = awaitAttempts(sh, api, j)
 	if err := jobView.Print(sh, api, j); err != nil {
 		return j, err
 	}
@@ -234,6 +242,22 @@ func follow(sh *terminal.Shell, api *remote.Session, j client.Job) (client.Job, 
 		return j, exit.With(exit.Failed, fmt.Errorf("%s was %s before it finished", j.JobID, j.Status))
 	}
 	return j, nil
+}
+
+// maxAttemptsWait is how long a command waits for the results of a job's attempts.
+const maxAttemptsWait = 10 * time.Second
+
+// awaitAttempts returns a finished job once its attempts have ended, or as it is after maxAttemptsWait.
+func awaitAttempts(sh *terminal.Shell, api *remote.Session, j client.Job) client.Job {
+	for end := time.Now().Add(maxAttemptsWait); j.Attempts != nil && j.Attempts.Waiting > 0 && time.Now().Before(end); {
+		time.Sleep(maxAttemptsWait / 50)
+		later, err := api.Job(sh.Ctx, j.JobID)
+		if err != nil { // the job itself has succeeded
+			break
+		}
+		j = later
+	}
+	return j
 }
 
 // jobCounts returns the progress of a job.

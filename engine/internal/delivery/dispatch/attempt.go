@@ -209,7 +209,7 @@ func emptied[T any](s []T) []T {
 	return s[:0]
 }
 
-// isManual reports whether a resend asked for the current attempt.
+// isManual reports whether a person asked for the current attempt.
 func (w *attempter) isManual() bool {
 	return w.found.Row.Resends.Waiting > 0 || w.record.Message.Manual
 }
@@ -363,7 +363,9 @@ func (w *attempter) plan(made *delivery.Attempt) delivery.Status {
 	if made.Outcome == delivery.OutcomeDelivered {
 		return delivery.Delivered
 	}
-	if made.Outcome == delivery.OutcomeRejected {
+	// A receiver that is being repaired may refuse anything, so that does not end the plan of a send.
+	keepsPlan := row.Resends.Waiting > 0 && row.Resends.HasPlan && !w.record.OfMessage()
+	if made.Outcome == delivery.OutcomeRejected && !keepsPlan {
 		return delivery.Rejected
 	}
 	w.dropFormerPause()

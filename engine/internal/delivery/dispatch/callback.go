@@ -117,7 +117,7 @@ func (w *attempter) isOvertaken(made *delivery.Attempt) (changed bool) {
 // Dispatcher.largeReports, which record frees.
 func (w *attempter) beginReport(done *attemptResult, made *delivery.Attempt, status delivery.Status) callbackbody.Report {
 	rec := &w.record
-	r := callbackbody.Report{Source: rec, Attempt: made, Status: status, Retried: made.Number - 1 - w.found.Row.Base}
+	r := callbackbody.Report{Source: rec, Attempt: made, Status: status, Retried: w.retried()}
 	if res := w.result.Response; res != nil {
 		r.Response = callbackbody.Content{Header: res.Header, Body: res.Body, HeaderTruncated: res.HeaderTruncated, BodyTruncated: res.BodyTruncated}
 	} else if !rec.WithholdResponse { // there was no response, or the Egress captures none

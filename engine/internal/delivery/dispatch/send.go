@@ -67,7 +67,7 @@ func (w *attempter) resolveSend() (err error) {
 func (w *attempter) resolveQStash() error {
 	rec, q := &w.record, &w.request.QStash
 	*q = transport.QStash{
-		Enabled: true, URL: rec.Target.URL, Retried: w.request.Attempt - 1 - w.found.Row.Base,
+		Enabled: true, URL: rec.Target.URL, Retried: w.retried(),
 		Group: rec.QStash.Group, Schedule: rec.ScheduleID, CallerIP: rec.QStash.CallerIP, HideHeaders: rec.QStash.HideHeaders,
 	}
 	keys, err := w.opts.Catalog.FindQStashKeys(account.ID(rec.Account))
@@ -75,4 +75,10 @@ func (w *attempter) resolveQStash() error {
 		q.Key = keys.Current
 	}
 	return err
+}
+
+// retried returns how many planned retries the delivery has used, including the current attempt.
+func (w *attempter) retried() int {
+	row := &w.found.Row
+	return max(int(w.next.Item.Attempt)-1-row.Base-row.Resends.Made-row.Resends.Waiting, 0)
 }

@@ -21,8 +21,13 @@ import (
 	"github.com/harepost/harepost/internal/audit"
 )
 
-// changeFeature names changes in an UpgradeError.
-const changeFeature = "changing deliveries"
+// requireProtocol returns an error unless every node can apply a change.
+func (s *Service) requireProtocol(c *amend.Change) error {
+	if c.KeepRetries {
+		return s.core.RequireProtocol(protocol.Release0_7, "an attempt that keeps the retries")
+	}
+	return s.core.RequireProtocol(protocol.Release0_3, "changing deliveries")
+}
 
 // Change changes one delivery. The caller has checked the new target.
 func (s *Service) Change(ctx context.Context, a account.ID, id delivery.ID, c *amend.Change) (delivery.Delivery, error) {
@@ -42,14 +47,14 @@ func (s *Service) Change(ctx context.Context, a account.ID, id delivery.ID, c *a
 		err = s.admit(&d)
 	}
 	if err == nil {
-		err = s.core.RequireProtocol(protocol.Release0_3, changeFeature)
+		err = s.requireProtocol(c)
 	}
 	if err != nil {
 		return delivery.Delivery{}, err
 	}
 	e := audit.New(a, audit.DeliveryUpdated, id.String(), "")
 	describeChange(&e.Changes, "", c, &d.old)
-	changed, err := s.commitChanges(ctx, term, &command.Amend{Account: a, At: now.UnixMilli(), Replay: c.Replay}, []decision{d}, e)
+	changed, err := s.commitChanges(ctx, term, &command.Amend{Account: a, At: now.UnixMilli(), Replay: c.Replay, KeepRetries: c.KeepRetries}, []decision{d}, e)
 	if err != nil {
 		return delivery.Delivery{}, err
 	}
@@ -65,11 +70,12 @@ func (s *Service) Change(ctx context.Context, a account.ID, id delivery.ID, c *a
 // A decision is the change of one delivery, before the log.
 type decision struct {
 	command.Amendment
-	old    delivery.Record
-	lane   state.Lane // after the change
-	replay bool
-	probes bool // its attempt is due now, and must not wait for its lane's probe or Retry-After
-	growth int  // of the record, in bytes
+	old      delivery.Record
+	lane     state.Lane // after the change
+	replay   bool
+	probes   bool // its attempt is due now, and must not wait for its lane's probe or Retry-After
+	attempts int  // so far
+	growth   int  // of the record, in bytes
 }
 
 // decide applies a change to a copy of a delivery. It returns ErrNotFound, ErrPayloadGone or an
@@ -85,8 +91,10 @@ func (s *Service) decide(a account.ID, id delivery.ID, c *amend.Change, now time
 			return amend.Refuse("it is a dead letter: ask for a replay with the change")
 		case f.Status.Final():
 			return amend.Refuse("it is %s: only pending deliveries and dead letters can be changed", f.Status)
-		case f.Row.Resends.Waiting > 0 && c.NextAttemptAt.After(now):
+		case f.Row.Resends.Waiting > 0 && c.NextAttemptAt.UnixMilli() > now.UnixMilli():
 			return amend.Refuse("a resend of it is due: wait for that attempt")
+		case c.KeepRetries && f.Row.Resends.Made >= state.MaxResends:
+			return amend.Refuse("it has had %d manual attempts: wait for its planned retries", f.Row.Resends.Made)
 		}
 		return nil
 	})
@@ -104,13 +112,14 @@ func (s *Service) decide(a account.ID, id delivery.ID, c *amend.Change, now time
 		d.probes = isNow && !profile.Of(&rec).Unpaced
 		// The applier cannot see a running attempt, and would take the delivery for due already.
 		// A time that is still to come holds for the attempt after it.
-		if isNow && !c.CountsRunning && !d.replay && found.Row.Resends.Waiting == 0 && s.opts.Busy(id) {
+		if isNow && !c.CountsRunning && !c.KeepRetries && !d.replay && found.Row.Resends.Waiting == 0 && s.opts.Busy(id) {
 			d.Due++
 		}
 	}
 	if err := s.changeRecord(&change, &rec, d.replay || found.Row.Replayed); err != nil {
 		return d, err
 	}
+	d.attempts = found.Row.Count
 	d.ID, d.lane = id, (state.Lane{Account: a, Destination: rec.Destination()})
 	if c.ChangesSend() {
 		d.Record, d.Edited = delivery.AppendRecord(nil, &rec), found.Row.Amended.Edited
@@ -199,7 +208,7 @@ func (s *Service) StartChange(ctx context.Context, a account.ID, f delivery.Filt
 		j.Change, err = amend.Seal(c, s.opts.Vault.RecordCipher(a, []byte(j.ID.String())))
 	}
 	if err == nil {
-		err = s.core.RequireProtocol(protocol.Release0_3, changeFeature)
+		err = s.requireProtocol(c)
 	}
 	if err != nil {
 		return job.Job{}, err
@@ -269,7 +278,7 @@ func (s *Service) stepChange(ctx context.Context, term uint64, w *work, page del
 		return 0, false, err
 	}
 	now, space := s.core.Timestamp(), min(maxStepBytes, s.core.Space.MaxCommandBytes()/2)
-	cmd := command.Amend{Account: j.Account, At: now.UnixMilli(), Job: j.ID, After: page.Next, Last: page.Next.IsZero(), Replay: c.Replay}
+	cmd := command.Amend{Account: j.Account, At: now.UnixMilli(), Job: j.ID, After: page.Next, Last: page.Next.IsZero(), Replay: c.Replay, KeepRetries: c.KeepRetries}
 	var decisions []decision
 	for i := range page.Deliveries {
 		d, refusal, err := s.decideListed(&page.Deliveries[i], c, now)
@@ -291,6 +300,9 @@ func (s *Service) stepChange(ctx context.Context, term uint64, w *work, page del
 	}
 	if c.Replay {
 		slices.Reverse(decisions) // one command changes them all, so these can go oldest first
+	}
+	if c.KeepRetries {
+		s.trials.add(j.ID, decisions) // first, so that a reader of the finished job finds them
 	}
 	if _, err := s.commitChanges(ctx, term, &cmd, decisions, nil); err != nil {
 		return 0, false, err

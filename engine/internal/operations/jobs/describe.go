@@ -82,6 +82,7 @@ func describeChange(c *audit.Changes, prefix string, change *amend.Change, old *
 		c.Add(prefix+"expires_at", "", "never")
 	}
 	c.Value(prefix+"replay", false, change.Replay)
+	c.Value(prefix+"keep_retries", false, change.KeepRetries)
 }
 
 func originOf(t *delivery.Target) string {

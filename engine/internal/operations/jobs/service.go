@@ -54,8 +54,9 @@ type Service struct {
 	reader *reads.Reader
 	opts   Options
 
-	locks changeLocks
-	pacer *pacer
+	locks  changeLocks
+	pacer  *pacer
+	trials trials
 
 	deleters sync.Map // by queueKey, the audit.Actor of the request that waits for a deletion
 
@@ -196,6 +197,7 @@ func (s *Service) Job(a account.ID, id job.ID) (job.Job, error) {
 		return job.Job{}, core.ErrNotFound
 	}
 	s.noteThrottle(&j)
+	s.noteAttempts(&j)
 	noteUnvisited(&j)
 	return j, nil
 }
@@ -228,6 +230,7 @@ func (s *Service) Jobs(a account.ID) ([]job.Job, error) {
 	})
 	for i := range list {
 		s.noteThrottle(&list[i])
+		s.noteAttempts(&list[i])
 		noteUnvisited(&list[i])
 	}
 	return list, nil

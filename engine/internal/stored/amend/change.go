@@ -26,6 +26,10 @@ type Change struct {
 	// is due immediately. A job ignores it.
 	CountsRunning bool
 
+	// KeepRetries makes that attempt a manual one: if it fails, the planned attempt follows at its time.
+	// NextAttemptAt must have come. A delivery that is due already gets no further attempt.
+	KeepRetries bool
+
 	// Target is the new URL. If From is set, Target replaces only that prefix of the URL, which must
 	// end with a whole segment of the path. Neither may then have a query. The delivery's callbacks
 	// follow if they have that prefix too.

@@ -6,6 +6,7 @@ import (
 
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/internal/stored/codec"
+	"github.com/harepost/harepost/engine/internal/stored/protocol"
 )
 
 // Seal returns the form of c that a job stores. It has the values of the headers apart, encrypted
@@ -81,6 +82,9 @@ func fields(c *codec.Coder, v *Change) {
 	c.Int(&v.MaxURLChars)
 	c.Int(&v.MaxHeaders)
 	c.Int(&v.MaxHeaderBytes)
+	if c.Optional(1, protocol.Release0_7, "keeping the retries", v.KeepRetries) {
+		c.Bool(&v.KeepRetries)
+	}
 }
 
 func policyFields(c *codec.Coder, p *delivery.Policy) {

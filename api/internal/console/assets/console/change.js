@@ -15,6 +15,7 @@ import { waitingReason } from "./words.js";
 /**
  * @typedef {object} Pending
  * @property {string} queue_id
+ * @property {string} status
  * @property {string} target
  * @property {Record<string, string>} [headers]
  * @property {number} max_attempts
@@ -33,8 +34,8 @@ const oldLeader = explainOldLeader("change deliveries");
 const save = ({ queue_id: id }, fields) => api.patch(path`/deliveries/${id}`, fields).catch(oldLeader);
 
 /** @param {Pending} delivery */
-async function runNow({ queue_id: id }) {
-  const due = await api.post(path`/deliveries/${id}/run`).catch(oldLeader);
+async function runNow({ queue_id: id, status }) {
+  const due = await api.post(path`/deliveries/${id}/run`, { keep_retries: status === "retrying" }).catch(oldLeader);
   const isHeld = ["paused", "queue", "order", "rate", "suspended", "copy"].includes(due.waiting_for);
   toast(isHeld ? `The delivery is due, but still waits. ${waitingReason(due)}` : "The delivery is due now.");
 }

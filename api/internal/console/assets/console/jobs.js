@@ -86,11 +86,29 @@ export function replayDialog(group) {
     }));
 }
 
-/** Makes the retrying deliveries of a group of failures due now. Resolves to true. */
+/** Gives the retrying deliveries of a group of failures an additional attempt now. Resolves to true. */
 export async function retryNow(group) {
-  await apiOf(group).post("/deliveries/change", { filter: { ...group.filter, status: "retrying" }, change: { delay_ms: 0 } });
+  const api = apiOf(group);
+  const job = await api.post("/deliveries/change", { filter: { ...group.filter, status: "retrying" }, change: { keep_retries: true } });
   toast("The deliveries are being retried now.");
+  toastResult(api, job).catch(() => {}); // the list of jobs has the result too
   return true;
+}
+
+/** Says how the attempts of a job have ended, if they do so within some seconds. */
+async function toastResult(api, { job_id: id }) {
+  for (let polls = 0; polls < 30; polls++) {
+    await new Promise((resolve) => { setTimeout(resolve, 500); });
+    const job = await api.get(path`/jobs/${id}`);
+    if (job.status !== "running" && !job.attempts?.waiting) return job.attempts && toast(describeAttempts(job));
+  }
+}
+
+/** Returns words such as "1 of 3 delivered", for a job that has the results of its attempts. */
+function describeAttempts({ done, attempts: { delivered, failed, waiting } }) {
+  const counted = delivered + failed + waiting;
+  return `${number(delivered)} of ${counted < done ? "the first " : ""}${number(counted)} delivered` +
+    (failed > 0 ? `, ${number(failed)} failed again` : "") + (waiting > 0 ? `, ${number(waiting)} to go.` : ".");
 }
 
 /** Returns the parts of a job's change, as pairs of a label and a value. */
@@ -103,6 +121,7 @@ function describeChange(change) {
     ["Policy", change.delivery_fields?.join(", ")],
     ["Next attempt", time(change.not_before)],
     ["Expires", change.never_expires ? "never" : time(change.expires_at)],
+    ["Planned retries", change.keep_retries && "kept"],
     ["Dead letters", change.replay && "replayed"],
   ].filter(([, value]) => value);
 }
@@ -127,13 +146,19 @@ function subject(job) {
   ];
 }
 
-function state({ status, resend }) {
+function state({ status, resend, change, attempts }) {
+  if (status === "done" && change?.keep_retries) { // the job has only asked for the attempts
+    if (attempts?.failed > 0) return badge("warn", "Failed again");
+    if (attempts?.waiting > 0) return badge("info", "Attempting");
+    return attempts ? badge("good", "Delivered") : badge("neutral", "Done");
+  }
   if (resend?.queued) return badge("neutral", "Queued");
   if (resend?.throttled) return badge("neutral", "Throttled");
   return [badge(...states[status]), resend?.error && h("small", {}, `Because ${resend.error}.`)];
 }
 
-function progress({ status, kind, matched, done, skipped, resend, rate_per_second: rate }) {
+function progress({ status, kind, matched, done, skipped, resend, attempts, rate_per_second: rate }) {
+  if (attempts && status !== "running") return h("small", {}, describeAttempts({ done, attempts }));
   if (resend?.queued) return h("small", {}, "Waiting for the endpoint's earlier job");
   if (kind === "expunge") return h("small", {}, count(done, "message"));
   const counting = matched === null && status === "running";
@@ -146,7 +171,7 @@ function progress({ status, kind, matched, done, skipped, resend, rate_per_secon
   ];
 }
 
-const onlyMoves = (change) => change && Object.keys(change).every((name) => name === "not_before" || name === "replay");
+const onlyMoves = (change) => change && Object.keys(change).every((name) => ["not_before", "replay", "keep_retries"].includes(name));
 
 const canCancel = ({ status, kind, resend, change }) =>
   status === "running" && may(resend || kind === "replay" || onlyMoves(change) ? "support" : "full");
