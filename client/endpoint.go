@@ -117,7 +117,8 @@ type EndpointHealth struct {
 	State         string     `json:"state"` // healthy, failing, disabled, paused or idle
 	FailingSince  *time.Time `json:"failingSince"`
 	LastSuccessAt *time.Time `json:"lastSuccessAt"`
-	Waiting       int64      `json:"waiting"` // messages
+	Waiting       int64      `json:"waiting"`        // messages
+	Late          int64      `json:"late,omitempty"` // those that the condition deliveries_overdue counts
 	NextAttemptAt *time.Time `json:"nextAttemptAt"`
 
 	// Filtered counts up to 100 messages of the last day that its filter has dropped, if it has passed none.

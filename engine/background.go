@@ -41,7 +41,7 @@ func (e *Engine) addTasks() {
 		e.census.Task("endpoint_count", e.countEndpoints),
 		e.census.Task("failing_endpoint_count", e.countFailingEndpoints),
 		e.census.Task("failing_schedule_count", e.countFailingSchedules),
-		e.stats.Task(),
+		e.stats.Task(), e.ofDestinations.LateTask(),
 	)
 }
 

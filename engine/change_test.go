@@ -12,6 +12,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/engine/job"
 	"github.com/harepost/harepost/test/must"
 	"github.com/harepost/harepost/transport"
 )
@@ -299,5 +301,58 @@ func TestOnlySmallChangesPassWhileStorageIsFull(t *testing.T) {
 		}
 		s.change(id, Change{Target: s.new, NextAttemptAt: time.Now()})
 		s.expect(2, 0).status <- 200
+	})
+}
+
+// Six tries of a repair neither use up the three attempts nor move them, whatever the receiver responds.
+func TestRunThatKeepsRetriesLeavesThePlan(t *testing.T) {
+	t.Parallel()
+	for name, edit := range map[string]func(*Send){"plain": func(*Send) {}, "queue": inQueue, "key": withKey} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, func(t *testing.T) {
+				s := newChangeScene(t, nil)
+				id := s.send(edit)
+				s.expect(1, 0).status <- 500
+				for _, status := range []int{500, 410, 500, 500, 500, 500} {
+					letPass(5 * time.Second)
+					s.change(id, Change{NextAttemptAt: time.Now(), KeepRetries: true})
+					running := s.expect(1, 0)
+					s.change(id, Change{NextAttemptAt: time.Now(), KeepRetries: true}) // the running attempt counts
+					running.status <- status
+				}
+				synctest.Wait()
+				must.NoError(t, s.e.Close())
+				s.e = openEngine(t, s.o)
+				s.expect(1, 30*time.Second).status <- 500
+				s.expect(1, time.Minute).status <- 500
+				s.wantEnd(id, StatusDeadLetter, "1:500 1:500 1:410 1:500 1:500 1:500 1:500 1:500 1:500")
+			})
+		})
+	}
+}
+
+func TestJobThatKeepsRetriesCountsItsResults(t *testing.T) {
+	withClinic(t, nil, func(c *clinic) {
+		c.reply("/a", replyUnavailable)
+		c.reply("/b", replyUnavailable)
+		ep := c.addEndpoint(fanout.Endpoint{Target: targetOf(c.t, clinicHost+"/b")})
+		msg := c.create("{}")
+		c.send("/a", 2, nil)
+		planned := c.delivery(msg, ep).NextAttemptAt
+		try := func() job.Attempts {
+			j, err := c.e.StartChange(c.t.Context(), c.a, Filter{}, &Change{NextAttemptAt: time.Now(), KeepRetries: true}, 0)
+			c.check(err)
+			letPass(5 * time.Second)
+			return *c.job(j.ID).Attempts
+		}
+		c.reply("/a", nil)
+		must.Equal(c.t, "the results", try(), job.Attempts{Delivered: 2, Failed: 1})
+		d := c.delivery(msg, ep)
+		must.Equal(c.t, "the message's plan, and whether its attempt was manual", []any{d.NextAttemptAt, d.Attempts[1].Manual}, []any{planned, true})
+		c.wantListed(ep, map[fanout.Status]int{fanout.Sending: 1})
+		c.reply("/b", nil)
+		must.Equal(c.t, "the results after the repair", try(), job.Attempts{Delivered: 1})
+		c.wantListed(ep, map[fanout.Status]int{fanout.Success: 1})
+		c.verify()
 	})
 }

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/harepost/harepost/engine/internal/delivery/destinations"
 	"github.com/harepost/harepost/engine/internal/operations/receivers"
 	"github.com/harepost/harepost/internal/condition"
 	"github.com/harepost/harepost/internal/phrase"
@@ -28,9 +27,9 @@ func (e *Engine) newBoard() *condition.Board {
 
 	// Destinations, queues and schedules.
 	b.Register("accounts", condition.Accounts, e.accounts.ReportSuspended)
-	ofDestinations := destinations.NewReporter(e.destinations, e.stats)
-	b.Register("destinations", condition.Accounts, ofDestinations.Report)
-	b.Register("waiting retries", condition.Accounts, ofDestinations.ReportRetries)
+	b.Register("destinations", condition.Accounts, e.ofDestinations.Report)
+	b.Register("waiting retries", condition.Accounts, e.ofDestinations.ReportRetries)
+	b.Register("late deliveries", condition.Apps, e.ofDestinations.ReportLate)
 	b.Register("dead letters", condition.Accounts, e.deadLetters.Report)
 	b.Register("queues", condition.Accounts, e.queues.Report)
 	b.Register("schedules", condition.Accounts, e.schedules.Report)
@@ -47,6 +46,12 @@ func (e *Engine) newBoard() *condition.Board {
 	b.Register("background tasks", condition.Node, e.run.Report)
 
 	return b
+}
+
+// watchedConditions returns the list that the leader has last read.
+func (e *Engine) watchedConditions() []condition.Condition {
+	watched, _ := e.conditions.Watched()
+	return watched.Conditions
 }
 
 func (e *Engine) writeConditionMetrics(out io.Writer) {

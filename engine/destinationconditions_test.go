@@ -330,7 +330,7 @@ func TestDeadLettersAreReportedUntilReplayedOrPurged(t *testing.T) {
 }
 
 // overdueTime is when a delivery that stands still has been reported.
-const overdueTime = 16 * time.Minute
+const overdueTime = 6 * time.Minute
 
 func TestWorkThatDoesNotMoveIsOverdue(t *testing.T) {
 	faults := map[string]func(*clinic) (repair func()){
@@ -363,14 +363,14 @@ func TestWorkThatDoesNotMoveIsOverdue(t *testing.T) {
 					due := time.Now().Add(time.Second)
 					id := c.send("/", 1, func(s *Send) { s.NotBefore = due })
 					c.send("/", 2, func(s *Send) { s.NotBefore = due.Add(time.Second) })
-					c.watch(14*time.Minute, true)
+					c.watch(4*time.Minute, true)
 					c.watch(2*time.Minute, false)
 					got := c.want("deliveries_overdue")[0]
-					if got.Subject.ID != clinicHost || got.Command != "harepost deliveries get "+id.String() || got.Since.Sub(due).Abs() > time.Millisecond {
+					if got.Subject.ID != clinicHost || !strings.Contains(got.Cause, "3 late deliveries. The oldest, "+id.String()) || got.Since.Sub(due).Abs() > time.Millisecond {
 						t.Errorf("%+v, want %s, due at %v", got, id, due)
 					}
 					repair()
-					letPass(5 * time.Second)
+					letPass(15 * time.Second)
 					c.want()
 				})
 			})
@@ -383,9 +383,11 @@ func TestAttemptThatOutlastsItsTimeoutIsOverdue(t *testing.T) {
 		c.reply("/", replyAfter(time.Hour))
 		c.send("/", 1, func(s *Send) { s.Policy.Timeout = 30 * time.Minute })
 		c.watch(30*time.Minute, true)
-		c.watch(overdueTime, false)
-		c.want("deliveries_overdue 1: An attempt to http://127.0.0.1:9 does not end")
-		letPass(overdueTime)
+		c.watch(16*time.Minute, false)
+		if late := c.want("deliveries_overdue 1")[0]; !strings.HasSuffix(late.Cause, "has an attempt that does not end.") {
+			c.t.Errorf("the cause is %q", late.Cause)
+		}
+		letPass(16 * time.Minute)
 		c.want()
 	})
 }

@@ -98,10 +98,12 @@ type Engine struct {
 	history     *history.Service
 	finder      *finder.Service
 	customers   *customers.Service
-	stats       *stats.Collector
-	census      *stats.Census
-	trail       *trail.Service
-	events      *events.Reporter
+
+	ofDestinations *destinations.Reporter
+	stats          *stats.Collector
+	census         *stats.Census
+	trail          *trail.Service
+	events         *events.Reporter
 
 	// The upkeep.
 	jobs      *jobs.Service

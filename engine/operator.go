@@ -29,11 +29,11 @@ var eventPolicy = Policy{
 }
 
 // sendEvent is the events.SendFunc.
-func (e *Engine) sendEvent(ctx context.Context, body []byte, labels ...string) error {
+func (e *Engine) sendEvent(ctx context.Context, body []byte, orderingKey string, labels ...string) error {
 	if e.preparedTerm.Load() != e.core.Term() {
 		return ErrNotLeader // the event waits until the operator's account and its data key exist
 	}
-	_, err := e.acceptEvent(ctx, body, eventPolicy, labels)
+	_, err := e.acceptEvent(ctx, body, eventPolicy, orderingKey, labels)
 	return err
 }
 
@@ -44,7 +44,7 @@ func (e *Engine) sendTestEvent(ctx context.Context) (DeliveryID, error) {
 		return DeliveryID{}, nil
 	}
 	once.MaxAttempts = 1
-	r, err := e.acceptEvent(ctx, e.events.TestBody(), once, []string{core.TestEvent})
+	r, err := e.acceptEvent(ctx, e.events.TestBody(), once, "", []string{core.TestEvent})
 	if err == nil { // earlier events may have opened the breaker
 		e.dispatcher().Probe(state.Lane{Account: OperatorAccount, Destination: target.Destination()})
 	}
@@ -53,7 +53,7 @@ func (e *Engine) sendTestEvent(ctx context.Context) (DeliveryID, error) {
 
 // acceptEvent accepts an operator event as a signed delivery of OperatorAccount. It does so at
 // the data's limit too, which the operator must hear of.
-func (e *Engine) acceptEvent(ctx context.Context, body []byte, policy Policy, labels []string) (Receipt, error) {
+func (e *Engine) acceptEvent(ctx context.Context, body []byte, policy Policy, orderingKey string, labels []string) (Receipt, error) {
 	term := e.core.Term()
 	if err := e.Ready(); err != nil && (!errors.Is(err, ErrStorageFull) || e.space.IsShort()) {
 		return Receipt{}, err
@@ -67,5 +67,7 @@ func (e *Engine) acceptEvent(ctx context.Context, body []byte, policy Policy, la
 		Sign:    true,
 		Labels:  labels,
 		isEvent: true,
+
+		OrderingKey: orderingKey, SkipFailed: orderingKey != "",
 	})
 }

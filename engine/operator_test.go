@@ -136,7 +136,7 @@ func (w *watched) poll() { w.events.Poll(context.Background(), w.clock.now()) }
 // sendLagEvents sends n events without a cause.
 func (w *watched) sendLagEvents(n int) {
 	for range n {
-		if err := w.sendEvent(context.Background(), []byte(`{"type":"`+eventLag+`"}`), eventLag); err != nil {
+		if err := w.sendEvent(context.Background(), []byte(`{"type":"`+eventLag+`"}`), "", eventLag); err != nil {
 			w.t.Fatal(err)
 		}
 	}

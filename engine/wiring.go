@@ -38,7 +38,6 @@ import (
 	"github.com/harepost/harepost/engine/internal/views/trail"
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/internal/audit"
-	"github.com/harepost/harepost/internal/condition"
 	"github.com/harepost/harepost/internal/script"
 	"github.com/harepost/harepost/scheduler"
 )
@@ -66,7 +65,7 @@ func newEngine(dir string, o Options) *Engine {
 
 	e.conditions = e.newBoard()
 	e.events = events.New(e.core, o.Events, events.Sources{
-		Board: e.conditions, Reads: e.reads, Inspect: e.inspector, NameOf: e.destinations.NameOf,
+		Board: e.conditions, Reads: e.reads, Inspect: e.inspector, NameOf: e.destinations.NameOf, QueueOf: e.destinations.Queue,
 		AppOf: e.catalog.AppOfEndpoint, IsCustomer: e.catalog.IsCustomer, ConsoleURL: o.ConsoleURL,
 	}, e.sendEvent)
 	e.doors, e.private = e.newDoors(), e.newPrivate()
@@ -140,11 +139,9 @@ func (e *Engine) connectViews(o *Options) {
 	e.census = stats.NewCensus(e.core)
 	e.customers = customers.New(e.core, e.catalog, e.destinations, e.stats, customers.Options{
 		ConsoleURL: o.ConsoleURL, NamesInMetrics: o.NamesInMetrics, Readers: e.polls.Readers, IsBlocked: e.isBlocked,
-		Watched: func() []condition.Condition {
-			watched, _ := e.conditions.Watched()
-			return watched.Conditions
-		},
+		Watched: e.watchedConditions,
 	})
+	e.ofDestinations = destinations.NewReporter(e.destinations, destinations.Sources{Stats: e.stats, Catalog: e.catalog, Vault: e.vault, Watched: e.watchedConditions})
 	e.reads = reads.New(e.core, e.vault, e.destinations.WaitingFor)
 	e.deadLetters = reads.NewDeadLetters(e.core, e.catalog.IsCustomer)
 	e.history = history.New(e.core, e.vault, e.destinations.WaitingFor)

@@ -244,7 +244,6 @@ func (s *Scheduler) viewLane(l *lane, now Time) (v LaneView, urls int) {
 		v.Held += one.Held
 		v.Successes += one.Successes
 		v.Failures += one.Failures
-		v.Throughput += one.Throughput
 		times.merge(&u.times)
 		if one.Waits && (!v.Waits || one.OldestDue < v.OldestDue) {
 			v.Waits, v.OldestDue, v.Reason, v.HeldBy = true, one.OldestDue, one.Reason, one.HeldBy
@@ -279,9 +278,11 @@ func (s *Scheduler) viewLane(l *lane, now Time) (v LaneView, urls int) {
 			v.FailingSince = one.FailingSince
 		}
 	}
-	if succeeded, failed := l.counts(); now-l.windowAt < healthWindow && failed > v.Failures {
-		// Only the lane counts the attempts that got no connection.
-		v.Successes, v.Failures, v.Throughput = succeeded, failed, l.throughput(now)
+	if now-l.windowAt < healthWindow {
+		v.Throughput = l.throughput(now) // not the sum of the URLs', which is too high for a URL that was just added
+		if succeeded, failed := l.counts(); failed > v.Failures {
+			v.Successes, v.Failures = succeeded, failed // only the lane counts the attempts that got no connection
+		}
 	}
 	if v.Waits {
 		v.Crowding = s.crowding(l, oldest, v.Reason, now)

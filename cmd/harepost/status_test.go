@@ -30,7 +30,7 @@ func TestStatusSaysWhoYouAreWithAnyCredential(t *testing.T) {
 
 	s.run("status", exit.OK, account, "from HAREPOST_API_KEY", "from HAREPOST_ADMIN_TOKEN", "in all accounts", "notice   The endpoint "+paused,
 		"harepost destinations resume flow:"+s.endpoint+" --account-id "+s.account)
-	s.run("status --strict", exit.Failed, paused)
+	s.run("status --strict", exit.Failed, paused, "but --strict counts a pause")
 	s.run("status --account-id live --admin-token-file "+cmdtest.TempFile(t, monitor)+" --admin-token=", exit.OK, account, "operator token pager (key_", "scope read", paused)
 
 	t.Setenv("HAREPOST_ADMIN_TOKEN", "")

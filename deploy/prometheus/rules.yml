@@ -189,6 +189,15 @@ groups:
         annotations:
           summary: "{{ $value }} healthy destinations fall behind at their concurrency limit"
           runbook_url: https://github.com/harepost/harepost/blob/main/docs/alerts.md#harepostdestinationbehind
+      - alert: HarepostDeliveriesLate
+        # The server has already waited for five minutes.
+        expr: max by (job) (harepost_conditions{kind="deliveries_overdue",severity="warning"}) > 0
+        for: 1m
+        keep_firing_for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $value }} of your own receivers have late deliveries; harepost status --kind deliveries_overdue has the cause"
+          runbook_url: https://github.com/harepost/harepost/blob/main/docs/alerts.md#harepostdeliverieslate
       - alert: HarepostSchedulesLate
         expr: max by (job) (harepost_conditions{kind="schedule_late"}) > 0
         for: 2m
@@ -274,7 +283,7 @@ groups:
           max by (job, kind) (harepost_conditions{
             severity="warning",
             kind!~"storage_low|server_certificate_expiring|node_behind|backup_failing|source_lagging|source_refused",
-            kind!~"destination_behind|schedule_late|schedule_missed|schedule_failing|endpoint_failing|endpoint_blocked",
+            kind!~"destination_behind|deliveries_overdue|schedule_late|schedule_missed|schedule_failing|endpoint_failing|endpoint_blocked",
             kind!~"certificate_expiring|dead_letters|destination_failing|endpoint_disabled|backup_lineage_split"
           }) > 0
         for: 30m

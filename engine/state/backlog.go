@@ -14,6 +14,7 @@ import (
 	"github.com/harepost/harepost/engine/lane"
 	"github.com/harepost/harepost/engine/state/internal/keys"
 	"github.com/harepost/harepost/engine/wire"
+	"github.com/harepost/harepost/internal/private"
 )
 
 // A Backlog summarizes the disk queue of a lane.
@@ -29,9 +30,9 @@ type Backlog struct {
 type backlogs struct {
 	mu   sync.RWMutex
 	m    map[Lane]Backlog
-	sums map[account.ID]int64 // of Pending in m, and of the deliveries that wait in named queues
+	sums map[account.ID]int64 // of Pending in m, and of the heads of paused queues
 
-	// turns counts the deliveries that wait behind ordering keys, and turnSums adds them up. Until
+	// turns counts the deliveries that wait for their turn in an order, and turnSums adds them up. Until
 	// turnsCounted is set they have only the changes since Open; see turnCount.
 	turns        map[Lane]int64
 	turnSums     map[account.ID]int64
@@ -83,7 +84,7 @@ func (l *backlogs) sample(n int) (lanes []Lane) {
 }
 
 // PendingOf returns the number of an account's pending deliveries. A delivery that is just moving to
-// the disk queue may be counted twice. With very many behind ordering keys, those are missing for
+// the disk queue may be counted twice. With very many waiting in orders, those are missing for
 // some seconds after Open.
 func (s *State) PendingOf(a account.ID) int64 {
 	inMemory := s.inMemory.lenOf(a)
@@ -92,7 +93,14 @@ func (s *State) PendingOf(a account.ID) int64 {
 	return inMemory + s.backlogs.sums[a] + max(s.backlogs.turnSums[a], 0)
 }
 
-// turnsOf returns how many deliveries of a lane wait behind ordering keys, if that is known yet.
+// WaitingInOrders is only for this module. It returns how many deliveries of a lane wait behind an
+// ordering key or in a named queue. As in PendingOf, some may be missing after Open.
+func (s *State) WaitingInOrders(_ private.Key, l Lane) int64 {
+	n, _ := s.backlogs.turnsOf(l)
+	return max(n, 0)
+}
+
+// turnsOf returns how many deliveries of a lane wait for their turn, if that is known yet.
 func (l *backlogs) turnsOf(k Lane) (n int64, counted bool) {
 	l.mu.RLock()
 	defer l.mu.RUnlock()

@@ -1,9 +1,12 @@
 package state
 
 import (
+	"math"
+
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/internal/private"
 )
 
 // QueuePage is like QueuedTo for all URLs, but returns only the positions.
@@ -49,3 +52,17 @@ func (s *State) EachYoung(fn func(y *InMemory)) { s.EachInMemory(fn) }
 //
 // Deprecated: use [OrderID].
 type Order = OrderID
+
+// DueBefore returns the first attempt of each lane of an account, or of account.All, if that was due
+// before a time in Unix milliseconds.
+//
+// Deprecated: it passes all pending deliveries. Use [State.Lanes].
+func (s *State) DueBefore(a account.ID, before int64) (first map[Lane]Queued, examined int, err error) {
+	first = make(map[Lane]Queued)
+	_, examined, err = s.EachWaiting(private.Key{}, math.MaxInt64, nil, math.MaxInt, func(l Lane, q Queued, _ Position) {
+		if old, ok := first[l]; (a == account.All || a == l.Account) && q.Due < before && (!ok || q.Due < old.Due) {
+			first[l] = q
+		}
+	})
+	return first, examined, err
+}

@@ -10,7 +10,7 @@
 //   - deciding when Pebble may start a compaction;
 //   - building the Bloom filters for duplicate detection;
 //   - dropping the bodies of finished deliveries from the page cache;
-//   - after Open, counting a large backlog of deliveries that wait for ordering keys.
+//   - after Open, counting a large backlog of deliveries that wait in orders.
 //
 // # In-memory deliveries
 //
@@ -52,6 +52,8 @@
 // Pebble before it is changed. An attempt in flight keeps its attempt number, so the attempt's record
 // is applied to the changed row; see settleOvertaken.
 //
+// A change that keeps the retries gives any pending delivery a manual attempt, as a resend does.
+//
 // A change does not wait for an attempt in flight, which may take hours. Instead, the row has a
 // revision number that counts its changes, and an attempt's record stores the revision that the
 // attempt has read. The applier thus recognizes an attempt whose delivery was changed while it ran.
@@ -90,8 +92,8 @@
 // number, and therefore its position among the waiting deliveries.
 //
 // An ordered delivery costs more writes than other deliveries. The parallelism needs an upper limit,
-// because the order's row lists all heads. No row stores how many deliveries wait for an ordering
-// key. That count is kept in memory, for each lane; see turnCount.
+// because the order's row lists all heads. No row stores how many deliveries of a lane wait for
+// their turn. That count is kept in memory; see turnCount.
 //
 // The row of a named queue also holds the queue's settings and its lag. While the queue is paused, no
 // waiting delivery becomes a head, and the heads are removed from their lanes. An attempt that was in

@@ -186,13 +186,11 @@ func parseQueueRow(key, value []byte) (k OrderID, row orderRow, err error) {
 // countOutsideLanes adds the deliveries that wait in orders to the accounts' sums. A damaged file
 // does not prevent the start.
 func (s *State) countOutsideLanes() error {
-	queues := make(map[OrderID]bool)
 	err := s.eachQueueRow([]byte{keys.SpaceNamedQueue}, func(k OrderID, row *orderRow) {
 		addTo(s.backlogs.sums, k.Account, row.outsideLanes())
-		queues[OrderID{Account: k.Account, Hash: k.Hash}] = true
 	})
 	if _, damaged := DamagedFile(err); err != nil && !damaged {
 		return err
 	}
-	return s.countTurns(queues)
+	return s.countTurns()
 }

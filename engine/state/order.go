@@ -143,15 +143,8 @@ func (o *order) create(at int64, key uint64) {
 	}
 }
 
-// countTurn notes a change in the number of an ordering key's turns. A named queue has its lag.
-func (ow *orderWriter) countTurn(o *order, t turn, n int64) {
-	if !o.isQueue() {
-		ow.backlogs.turned[Lane{o.Account, t.destination}] += n
-	}
-}
-
 func (ow *orderWriter) putTurn(b *writeBatch, o *order, t turn) error {
-	ow.countTurn(o, t, 1)
+	ow.backlogs.turned[Lane{o.Account, t.destination}]++
 	i, _ := slices.BinarySearchFunc(o.joined, t.number, compareTurn)
 	o.joined = slices.Insert(o.joined, i, t)
 	delete(o.removed, t.number)
@@ -165,12 +158,12 @@ func (ow *orderWriter) withdrawTurn(b *writeBatch, o *order, number uint64) erro
 	t := turn{number: number}
 	if i, ok := slices.BinarySearchFunc(o.joined, number, compareTurn); ok {
 		t = o.joined[i]
-	} else if !o.isQueue() {
+	} else {
 		value, err := ow.db.GetCopy(appendTurn(nil, o.OrderID, number))
 		if err == nil {
 			t, err = decodeTurn(number, value)
 		}
-		if err != nil {
+		if _, damaged := DamagedFile(err); err != nil && !damaged { // damage only leaves the lane's count too high
 			return fmt.Errorf("turn %d of %s: %w", number, o.describe(), err)
 		}
 	}
@@ -178,7 +171,7 @@ func (ow *orderWriter) withdrawTurn(b *writeBatch, o *order, number uint64) erro
 }
 
 func (ow *orderWriter) removeTurn(b *writeBatch, o *order, t turn) error {
-	ow.countTurn(o, t, -1)
+	ow.backlogs.turned[Lane{o.Account, t.destination}]--
 	if i, ok := slices.BinarySearchFunc(o.joined, t.number, compareTurn); ok {
 		o.joined = slices.Delete(o.joined, i, i+1)
 	}

@@ -131,12 +131,12 @@ func (r *orderRow) hasRoom() bool {
 // turns returns the number of deliveries that wait for their turn in a named queue.
 func (r *orderRow) turns() int64 { return r.queue.Lag - int64(len(r.heads)) }
 
-// outsideLanes returns how many deliveries of a named queue are in no lane's disk queue.
+// outsideLanes returns how many heads of a named queue are in no lane's disk queue.
 func (r *orderRow) outsideLanes() int64 {
 	if r.queue.Paused {
-		return r.queue.Lag
+		return int64(len(r.heads))
 	}
-	return r.turns()
+	return 0
 }
 
 // view returns a named queue as its readers see it.

@@ -1,92 +1,139 @@
 package state
 
 import (
+	"bytes"
+	"encoding/binary"
 	"errors"
 	"fmt"
 
 	"github.com/cockroachdb/pebble/v2"
 
-	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/state/internal/keys"
+	"github.com/harepost/harepost/internal/private"
 )
 
-// DueBefore returns the first attempt of each lane of an account, or of account.All, if that was due
-// before a time in Unix milliseconds. It costs one seek for each lane with a disk queue, and a visit
-// of the in-memory deliveries that are as old. After an error, the result has the other accounts.
-func (s *State) DueBefore(a account.ID, before int64) (first map[Lane]Queued, examined int, err error) {
-	first = make(map[Lane]Queued)
-	examined = s.inMemory.dueBefore(a, before, first)
-	accounts := []account.ID{a}
-	if a == account.All {
-		accounts = s.backlogs.accounts()
+// EachWaiting is only for this module. It calls fn with the next attempts of the deliveries that were
+// accepted before a time in Unix milliseconds, and reads no delivery's row. fn must not use the state.
+//
+// For a delivery that waits in an order, head is the order's first head, and the URL is 0. Orders that
+// are paused, or blocked by a dead letter, are left out.
+//
+// The walk begins with a nil cursor, and continues at next until that is nil. A call passes about limit
+// keys, and the first call also the in-memory deliveries. A delivery that moves between two calls may
+// be missed, or visited twice.
+func (s *State) EachWaiting(_ private.Key, acceptedBefore int64, cursor []byte, limit int, fn func(l Lane, q Queued, head Position)) (next []byte, passed int, err error) {
+	w := waitingWalk{state: s, acceptedBefore: acceptedBefore, fn: fn}
+	if cursor == nil {
+		w.passed, cursor = s.inMemory.eachAcceptedBefore(acceptedBefore, fn), []byte{keys.SpaceQueue}
 	}
-	for _, a := range accounts {
-		n, failure := s.storedDueBefore(a, before, first)
-		examined += n
-		if failure != nil {
-			err = fmt.Errorf("state: destination queues of %s: %w", a, failure)
-		}
+	space, visit := cursor[0], w.visitQueued
+	if space == keys.SpaceTurn {
+		visit = w.visitTurn
 	}
-	return first, examined, err
-}
-
-// storedDueBefore adds the disk queues of an account to the result of DueBefore.
-func (s *State) storedDueBefore(a account.ID, before int64, first map[Lane]Queued) (examined int, err error) {
-	prefix := keys.AppendAccount(nil, keys.SpaceQueue, a)
-	it, err := s.db.NewIter(&pebble.IterOptions{LowerBound: prefix, UpperBound: keys.Successor(prefix)})
+	it, err := s.db.NewIter(&pebble.IterOptions{LowerBound: cursor, UpperBound: []byte{space + 1}})
 	if err != nil {
-		return 0, err
+		return nil, 0, err
 	}
-	defer func() { err = errors.Join(err, it.Close()) }()
-	for ok := it.First(); ok; ok = it.SeekGE(keys.Successor(it.Key()[:keys.LaneBytes])) {
-		l, p, valid := parseQueue(it.Key())
-		if !valid {
-			return 0, fmt.Errorf("queue key %x: malformed", it.Key())
-		}
-		if inMemory, ok := first[l]; p.Due >= before || ok && inMemory.Due <= p.Due {
-			continue
-		}
-		value, err := it.ValueAndErr()
-		if err != nil {
-			return 0, err
-		}
-		url, err := queuedURL(s.db, l, p, value)
-		if err != nil {
-			return 0, err
-		}
-		first[l] = Queued{p, url}
+	for it.First(); it.Valid() && w.passed < limit && err == nil; it.Next() {
+		w.passed++
+		err = visit(it)
 	}
-	return int(it.Stats().InternalStats.PointCount), nil // including the tombstones of a drained backlog
+	if it.Valid() {
+		next = bytes.Clone(it.Key())
+	} else if space == keys.SpaceQueue {
+		next = []byte{keys.SpaceTurn}
+	}
+	withTombstones := int(it.Stats().InternalStats.PointCount)
+	if err = errors.Join(err, it.Close()); err != nil {
+		return nil, 0, fmt.Errorf("state: waiting deliveries: %w", err)
+	}
+	return next, max(w.passed, withTombstones), nil
 }
 
-// dueBefore adds the in-memory deliveries to the result of DueBefore.
-func (s *inMemorySet) dueBefore(a account.ID, before int64, first map[Lane]Queued) (examined int) {
+// keysPerLookup is about how many keys an iterator passes in the time of one lookup.
+const keysPerLookup = 30
+
+// A waitingWalk is one call of EachWaiting.
+type waitingWalk struct {
+	state          *State
+	acceptedBefore int64
+	fn             func(Lane, Queued, Position)
+	passed         int
+
+	order  OrderID // of the last turn
+	row    orderRow
+	queues map[OrderID]orderRow // of that order's account, without names; nil until one is needed
+}
+
+func (w *waitingWalk) visitQueued(it *pebble.Iterator) error {
+	l, p, valid := parseQueue(it.Key())
+	if !valid {
+		return fmt.Errorf("queue key %x: malformed", it.Key())
+	}
+	if p.ID.UnixMilli() >= w.acceptedBefore {
+		return nil
+	}
+	value, err := it.ValueAndErr()
+	if err != nil {
+		return err
+	}
+	url, err := queuedURL(w.state.db, l, p, value)
+	w.fn(l, Queued{p, url}, Position{})
+	return err
+}
+
+func (w *waitingWalk) visitTurn(it *pebble.Iterator) error {
+	key := it.Key()
+	k, keyErr := parseOrder(key[:max(len(key)-8, 0)])
+	value, err := it.ValueAndErr()
+	if err = errors.Join(keyErr, err); err != nil {
+		return err
+	}
+	t, err := decodeTurn(binary.BigEndian.Uint64(key[keys.OrderBytes:]), value)
+	if err != nil || t.id.UnixMilli() >= w.acceptedBefore {
+		return err
+	}
+	if k != w.order {
+		err = w.readOrder(k)
+	}
+	if r := &w.row; len(r.heads) > 0 && !r.queue.Paused && r.blocker() == nil {
+		w.fn(Lane{k.Account, t.destination}, Queued{Position: Position{t.due, t.id, t.attempt}}, Position{Due: r.heads[0].due, ID: r.heads[0].id})
+	}
+	return err
+}
+
+// readOrder reads the row of a turn's order. A turn's key does not say whether that is a named queue.
+func (w *waitingWalk) readOrder(k OrderID) (err error) {
+	if k.Account != w.order.Account {
+		w.queues = nil
+	}
+	var isKey bool
+	w.order, w.passed = k, w.passed+keysPerLookup
+	if w.row, isKey, err = readOrderRow(w.state.db, k); isKey || err != nil {
+		return err
+	}
+	if w.queues == nil {
+		w.queues = make(map[OrderID]orderRow)
+		err = w.state.eachQueueRow(keys.AppendNamedQueue(nil, k.Account, ""), func(q OrderID, row *orderRow) {
+			w.queues[OrderID{Account: q.Account, Hash: q.Hash}] = *row
+			w.passed += keysPerLookup
+		})
+	}
+	w.row = w.queues[k]
+	return err
+}
+
+// eachAcceptedBefore is EachWaiting for the in-memory deliveries. It returns their number.
+func (s *inMemorySet) eachAcceptedBefore(before int64, fn func(Lane, Queued, Position)) (n int) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	lists := s.lists
-	if a != account.All {
-		lists = map[account.ID]*inMemoryList{a: s.lists[a]}
-	}
-	for _, list := range lists {
-		if list == nil {
-			continue
-		}
+	for _, list := range s.lists {
 		for y := list.first; y != nil && y.ID.UnixMilli() < before; y = y.next {
-			examined++
-			if old, ok := first[y.Lane()]; y.Due < before && !y.Accept.Ordered && (!ok || y.Due < old.Due) {
-				first[y.Lane()] = Queued{Position{y.Due, y.ID, 1}, y.URL()}
+			n++
+			if !y.Accept.Ordered {
+				fn(y.Lane(), Queued{Position{y.Due, y.ID, 1}, y.URL()}, Position{})
 			}
 		}
 	}
-	return examined
-}
-
-// accounts returns the accounts that have pending deliveries on disk.
-func (l *backlogs) accounts() (list []account.ID) {
-	l.mu.RLock()
-	defer l.mu.RUnlock()
-	for a := range l.sums {
-		list = append(list, a)
-	}
-	return list
+	return n
 }

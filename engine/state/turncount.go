@@ -3,7 +3,6 @@ package state
 import (
 	"encoding/binary"
 	"errors"
-	"math"
 
 	"github.com/cockroachdb/pebble/v2"
 
@@ -13,24 +12,23 @@ import (
 // turnsPerStep is how many turns Open counts itself, in a few milliseconds.
 const turnsPerStep = 10_000
 
-// A turnCount counts the turns of ordering keys that were stored when the state was opened.
+// A turnCount counts the turns that were stored when the state was opened.
 //
-// No row holds their number. The iterator shows the state as it was, and the applier counts its own
+// No row holds their number for a lane. The iterator shows the state as it was, and the applier counts its own
 // changes, so the two add up whenever the count ends.
 type turnCount struct {
 	it     *pebble.Iterator
-	queues map[OrderID]bool // without names; their rows count their turns
 	byLane map[Lane]int64
 }
 
 // countTurns counts the first turns, and the others in the background, so that the time of a start
 // does not follow the backlog. A damaged file does not prevent the start.
-func (s *State) countTurns(queues map[OrderID]bool) error {
+func (s *State) countTurns() error {
 	it, err := s.db.NewIter(&pebble.IterOptions{LowerBound: []byte{keys.SpaceTurn}, UpperBound: []byte{keys.SpaceTurn + 1}})
 	if err != nil {
 		return err
 	}
-	c := turnCount{it, queues, make(map[Lane]int64)}
+	c := turnCount{it, make(map[Lane]int64)}
 	it.First()
 	if c.step(s) {
 		return nil
@@ -58,23 +56,19 @@ func (c *turnCount) step(s *State) (done bool) {
 		err = c.countOne()
 	}
 	if err = errors.Join(err, c.it.Close()); err != nil {
-		s.opts.Logger.Error("state: cannot count the deliveries behind ordering keys; pending counts of accounts are too low until a restart", "error", err)
+		s.opts.Logger.Error("state: cannot count the deliveries behind ordering keys and in queues; pending counts are too low until a restart", "error", err)
 		return true
 	}
 	s.backlogs.addCounted(c.byLane, s.dir)
 	return true
 }
 
-// countOne counts the turn at the iterator and moves on, or passes over a whole named queue.
+// countOne counts the turn at the iterator and moves on.
 func (c *turnCount) countOne() error {
 	key := c.it.Key()
 	k, err := parseOrder(key[:max(len(key)-8, 0)])
 	if err != nil {
 		return err
-	}
-	if c.queues[k] {
-		c.it.SeekGE(appendTurn(nil, k, math.MaxUint64))
-		return nil
 	}
 	value, err := c.it.ValueAndErr()
 	if err != nil {

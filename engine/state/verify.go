@@ -53,7 +53,7 @@ type verifier struct {
 
 	queueNames map[OrderID]string // by account and hash, which is all that a turn has
 	turnsDue   map[OrderID]int64  // the turns that each named queue counts, less those found
-	keyTurns   map[Lane]int64     // the turns of ordering keys
+	laneTurns  map[Lane]int64     // the turns of ordering keys
 }
 
 // Verify reads the whole state and checks its consistency. Every row must decode and match its key,

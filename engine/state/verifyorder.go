@@ -61,7 +61,7 @@ func (v *verifier) verifyOrdered(f *Stored, rec *delivery.Record, next int64) er
 func (v *verifier) verifyOrders() error {
 	v.turnsDue = make(map[OrderID]int64)
 	v.queueNames = make(map[OrderID]string)
-	v.keyTurns = make(map[Lane]int64)
+	v.laneTurns = make(map[Lane]int64)
 	err := errors.Join(
 		v.db.Scan([]byte{keys.SpaceNamedQueue}, []byte{keys.SpaceNamedQueue + 1}, v.verifyQueue),
 		v.db.Scan([]byte{keys.SpaceOrder}, []byte{keys.SpaceOrder + 1}, v.verifyHead),
@@ -86,16 +86,16 @@ func (v *verifier) verifyOrders() error {
 	return err
 }
 
-// verifyTurnCounts compares the turns of ordering keys with their counts in memory.
+// verifyTurnCounts compares the turns of each lane with their counts in memory.
 func (v *verifier) verifyTurnCounts() {
 	v.backlogs.mu.RLock()
 	defer v.backlogs.mu.RUnlock()
 	for l, n := range v.backlogs.turns {
-		addTo(v.keyTurns, l, -n)
+		addTo(v.laneTurns, l, -n)
 	}
-	for l, n := range v.keyTurns {
+	for l, n := range v.laneTurns {
 		if v.backlogs.turnsCounted && v.dir.Has(l.Account) {
-			v.report.addFinding("the count behind ordering keys at destination %x of %s is off by %d", l.Destination, l.Account, -n)
+			v.report.addFinding("the count behind ordering keys and queues at destination %x of %s is off by %d", l.Destination, l.Account, -n)
 		}
 	}
 }
@@ -172,11 +172,11 @@ func (v *verifier) verifyTurn(key, value []byte) error {
 		return nil
 	}
 	k.name = v.queueNames[k]
+	v.laneTurns[Lane{k.Account, t.destination}]++
 	if k.isQueue() {
 		v.turnsDue[k]--
 		return v.verifyPending(key, k, t.id, number)
 	}
-	v.keyTurns[Lane{k.Account, t.destination}]++
 	_, exists, err := readOrderRow(v.db, k)
 	if err == nil && !exists {
 		v.report.addFinding("waiting entry %x: it has no queue, and no ordering key with a head", key)

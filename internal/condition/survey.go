@@ -73,6 +73,9 @@ func (s *Survey) Add(c Condition) {
 	s.groups[g] = list
 }
 
+// HasApp reports whether the survey covers an application. Without Apps it covers everything.
+func (s *Survey) HasApp(app [20]byte) bool { return len(s.Apps) == 0 || slices.Contains(s.Apps, app) }
+
 // Examined counts objects that the reporter has looked at. The board reuses a costly result for a while.
 func (s *Survey) Examined(objects int) { s.examined += objects }
 

@@ -32,6 +32,7 @@ type Health struct {
 	DisabledByServer bool // for its failures, or at its receiver's wish
 
 	Waiting     int64     // pending deliveries, including those in flight and in its order
+	Late        int64     // those that the condition deliveries_overdue counts, if the endpoint has it
 	NextAttempt time.Time // zero if none is planned
 	WaitingFor  string    // why that attempt has not started, as for a delivery
 

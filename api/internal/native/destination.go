@@ -222,7 +222,7 @@ type destinationJSON struct {
 	EndpointState customer.State `json:"endpoint_state,omitzero" schema:"enum: [failing, healthy, idle, paused, disabled], examples: [failing]"`
 	// How the destination groups deliveries
 	Kind string `json:"kind" schema:"enum: [host, flow, url]"`
-	// Waiting deliveries, excluding those blocked by an ordering key. A delivery in flight counts in in_flight, and also here
+	// Waiting deliveries, including those behind an ordering key or in a named queue. A delivery in flight counts in in_flight, and also here
 	// if it was attempted before, was delayed, or has an ordering key.
 	Pending int64 `json:"pending" schema:"minimum: 0"`
 	// Attempts in flight

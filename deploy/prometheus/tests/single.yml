@@ -24,6 +24,26 @@ tests:
         eval_time: 20m
         exp_samples: []
 
+  - name: late deliveries of the company, and of a customer
+    interval: 1m
+    input_series:
+      - series: 'harepost_conditions{job="harepost",instance="n1",kind="deliveries_overdue",severity="notice"}'
+        values: 2+0x60
+      - series: 'harepost_conditions{job="harepost",instance="n1",kind="deliveries_overdue",severity="warning"}'
+        values: 0+0x9 1+0x50
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 9m
+        exp_samples: []
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 11m
+        exp_samples:
+          - {labels: '{alertname="HarepostDeliveriesLate"}', value: 1}
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 60m
+        exp_samples:
+          - {labels: '{alertname="HarepostDeliveriesLate"}', value: 1}
+
   - name: a short restart
     interval: 1m
     input_series:

@@ -4,6 +4,7 @@ import (
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/job"
 	"github.com/harepost/harepost/engine/state"
+	"github.com/harepost/harepost/internal/private"
 )
 
 // Memory is the part of a [state.State] that needs no Pebble, and so works after a snapshot has
@@ -11,6 +12,8 @@ import (
 type Memory interface {
 	Directory() *state.Directory
 	Backlog(state.Lane) (state.Backlog, bool)
+	WaitingInOrders(private.Key, state.Lane) int64
+	NoSpace() error
 	Pending() int64
 	PendingOf(account.ID) int64
 	Job(account.ID, job.ID) (job.Job, bool)

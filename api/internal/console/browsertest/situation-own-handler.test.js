@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { createHmac } from "node:crypto";
 import { test } from "node:test";
 
-import { button, createAccount, follow, link, openConsole, rows, see, unfold, visit } from "./harness/console.js";
+import { button, clipboard, createAccount, follow, link, openConsole, rows, see, unfold, visit } from "./harness/console.js";
 import { checkView, screenshot, startReceiver, startServer, until } from "./harness/index.js";
 import { newCustomer } from "./portal-fixture.js";
 
@@ -62,15 +62,24 @@ test("an alert arrives, the overview shows one outage, and one click delivers th
   assert.ok(await own.locator("> summary > .line-text").evaluate((text) => text.scrollWidth <= text.clientWidth), "the line is cut");
   await page.setViewportSize({ width: 1200, height: 800 });
 
-  handler.hasBug = false;
   await follow(link(await unfold(own), "Show failures").first());
   const row = rows(page, "Failures").first();
   await see(row, "Your inbox's handler"); // although a customer has more failures
   await checkView(page, "own-handler-2-failures");
-  await button(row, "Retry now").click();
+  const plans = async () => (await account.api("GET", `/v1/deliveries?app=${inbox.id}`)).data.map((delivery) => delivery.next_attempt_at);
+  const planned = await plans();
+  const tryRepair = async (result) => {
+    await button(row, "Retry now").click();
+    await until("the attempts", async () => (await account.api("GET", "/v1/jobs")).data[0]?.attempts?.[result] === 3);
+    await page.clock.runFor(4000);
+  };
+  await tryRepair("failed");
+  await see(rows(page, "Jobs").first(), "0 of 3 delivered, 3 failed again");
+  assert.deepEqual(await plans(), planned);
+  handler.hasBug = false;
+  await tryRepair("delivered");
   await seeCount("delivered", 3);
-  await page.clock.runFor(4000);
-  await see(rows(page, "Jobs"), "Done");
+  await see(rows(page, "Jobs").first(), "3 of 3 delivered");
   await screenshot(page, "own-handler-3-delivered");
 });
 
@@ -85,11 +94,28 @@ test("a handler that works again has a notice, whose button delivers its backlog
 
   const page = await openConsole(t, server, server.adminToken);
   const notice = await unfold(box(page, "retries_waiting"));
-  await see(notice, "works again, but 2 deliveries wait for a retry");
+  await see(notice, "accepts deliveries, but 2 deliveries wait for a retry");
   await checkView(page, "own-handler-4-notice");
   await button(notice, "Retry now").click();
   await seeCount("delivered", 3);
   assert.deepEqual((await account.api("GET", "/v1/conditions")).data, []);
+});
+
+test("a request of an inbox is copied with its own headers, and a paused path can be resumed", async (t) => {
+  const { account, handler, receive, seeCount } = await shop();
+  await receive();
+  await seeCount("delivered", 1);
+  const [{ queue_id: id }] = (await account.api("GET", "/v1/deliveries")).data;
+  const page = await openConsole(t, server, account.key, `/deliveries/${id}`);
+  await button(page, "Copy as curl").click();
+  await see(page, "Copied");
+  assert.match(await clipboard(page), /--header 'X-Github-Event: push'/i);
+
+  await account.send("delivered", `${handler.url}/orders`, { headers: { "X-Hub-Signature-256": "x" } });
+  await account.api("POST", `/v1/destinations/${encodeURIComponent(handler.url)}/pause?path=/orders`);
+  await visit(page, "/destinations");
+  await button(page, `Resume ${handler.url}/orders`).click();
+  await until("the end of the pause", async () => (await account.api("GET", "/v1/destinations?state=paused")).data.length === 0);
 });
 
 test("a refused test event raises nothing, and leads to a real message", async (t) => {

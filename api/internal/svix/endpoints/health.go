@@ -27,6 +27,8 @@ type healthJSON struct {
 	Cause *causeJSON `json:"cause"`
 	// Messages that wait for an attempt or for their turn, or have an attempt in flight
 	Waiting int64 `json:"waiting" schema:"$ref: Count"`
+	// Those of them that are late; absent unless it has the condition deliveries_overdue
+	Late int64 `json:"late,omitzero" schema:"minimum: 1, examples: [171]"`
 	// Messages that its filter has dropped in the last day and since its last change, counted up to 100; 0 if the filter has
 	// passed one of them
 	Filtered int `json:"filtered" schema:"$ref: Count"`
@@ -77,7 +79,7 @@ func readHealth(c *rest.Call, e *fanout.Endpoint) (*healthJSON, error) {
 	}
 	v := &healthJSON{
 		State: h.State, FailingSince: rest.Time(h.FailingSince), LastSuccess: rest.Time(h.LastSuccess),
-		Waiting: h.Waiting, Filtered: h.Filtered, NextAttempt: rest.Time(h.NextAttempt), WaitingFor: jsonenc.OrNull(h.WaitingFor),
+		Waiting: h.Waiting, Late: h.Late, Filtered: h.Filtered, NextAttempt: rest.Time(h.NextAttempt), WaitingFor: jsonenc.OrNull(h.WaitingFor),
 		DisabledReason: jsonenc.OrNull(e.DisabledReason),
 		LastDay: jsonenc.Each(h.LastDay[:], func(hour *customer.Hour) hourJSON {
 			return hourJSON{rest.Time(hour.Start), hour.Success, hour.Fail}

@@ -113,28 +113,25 @@ func destinationRow(p terminal.Painter, d client.Destination) []terminal.Cell {
 	}
 }
 
-// urlsOf returns the URLs of a destination, each with its account.
+// urlsOf returns the URLs of a destination, each with its account, and named by its indented path.
 func urlsOf(d client.Destination) (urls []client.Destination) {
 	if d.URLs != nil {
 		for _, u := range d.URLs.Data {
-			u.AccountName = d.AccountName
+			_, rest, _ := strings.Cut(u.Destination, "://")
+			_, path, _ := strings.Cut(rest, "/")
+			u.AccountName, u.Destination = d.AccountName, "  /"+path
 			urls = append(urls, u)
 		}
 	}
 	return urls
 }
 
-// nameText returns a destination's name. For a URL it returns the path, indented below its host.
+// nameText returns a destination's name.
 func nameText(d *client.Destination) string {
 	if c := d.Customer; c != nil {
 		return terminal.Printable(customerPrefix(c) + c.Endpoint.URL + " (" + d.Destination + ")")
 	}
-	if d.Kind != "url" {
-		return terminal.Printable(d.Destination)
-	}
-	_, rest, _ := strings.Cut(d.Destination, "://")
-	_, path, _ := strings.Cut(rest, "/")
-	return "  /" + terminal.Printable(path)
+	return terminal.Printable(d.Destination)
 }
 
 // stateColour returns the function that colours a destination's state.

@@ -103,7 +103,7 @@ func (c *StatusCmd) Run(sh *terminal.Shell, parsed *kong.Context) error {
 
 // survey checks the server. The caller concludes the result.
 func (c *StatusCmd) survey(sh *terminal.Shell, parsed *kong.Context) (*survey, error) {
-	s := &survey{ctx: sh.Ctx, flags: c.AccountFlags, kind: c.Kind, namesURL: c.NeedsURL(), now: time.Now()}
+	s := &survey{ctx: sh.Ctx, flags: c.AccountFlags, kind: c.Kind, isStrict: c.Strict, namesURL: c.NeedsURL(), now: time.Now()}
 	s.StatusReport = StatusReport{
 		Server:      statusServer{URL: weburl.Mask(c.URL)},
 		Credentials: []credential{}, Findings: []finding{}, Unchecked: []string{}, Conditions: []json.RawMessage{},
@@ -229,6 +229,8 @@ func (s *survey) printEntries(w io.Writer) {
 	}
 	switch isComplete := len(s.Unchecked) == 0; {
 	case !isCalm:
+	case s.isStrict && len(s.Findings) > 0:
+		fmt.Fprintln(w, p.Yellow("There are only notices, but --strict counts a pause, a suspension or a backlog at a limit as a warning."))
 	case s.Verdict == condition.Notice && isComplete:
 		fmt.Fprintln(w, p.Green("There are only notices: no error and no warning."))
 	case s.Verdict == condition.Notice:

@@ -25,6 +25,8 @@ type survey struct {
 	kind  string // of --kind
 	now   time.Time
 
+	isStrict bool
+
 	entries []entry
 	reasons []string // why something is unchecked, and what to do
 

@@ -17,6 +17,9 @@ func healthCell(p terminal.Painter, h *client.EndpointHealth) terminal.Cell {
 	if h.FailingSince != nil {
 		return terminal.Painted(healthText(h), p.Red)
 	}
+	if h.Late > 0 {
+		return terminal.Painted(healthText(h), p.Yellow)
+	}
 	return terminal.Painted(healthText(h), p.Status)
 }
 
@@ -31,6 +34,9 @@ func healthText(h *client.EndpointHealth) string {
 		if h.Cause != nil {
 			text += ", " + terminal.CauseText(h.Cause.Code, h.Cause.HTTPStatus)
 		}
+	}
+	if h.Late > 0 && h.FailingSince == nil {
+		text = terminal.CountText(h.Late) + " late"
 	}
 	if h.Waiting > 0 {
 		text += ", " + terminal.CountText(h.Waiting) + " waiting"
@@ -59,6 +65,8 @@ func printHealth(sh *terminal.Shell, h *client.EndpointHealth) {
 	switch {
 	case h.FailingSince != nil:
 		terminal.PrintField(sh, "health", "failing since "+terminal.MomentText(h.FailingSince, now))
+	case h.Late > 0:
+		terminal.PrintField(sh, "health", terminal.Plural(h.Late, "message is late", "messages are late")+"; see `harepost status --kind deliveries_overdue`")
 	case h.State == "healthy" && h.Cause != nil:
 		terminal.PrintField(sh, "health", "healthy, but some messages fail")
 	case h.State != "disabled":

@@ -9,12 +9,13 @@ import (
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/delivery/schedbridge"
+	"github.com/harepost/harepost/engine/internal/objects/catalog"
+	"github.com/harepost/harepost/engine/internal/objects/vault"
 	"github.com/harepost/harepost/engine/internal/views/stats"
 	"github.com/harepost/harepost/engine/lane"
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/internal/condition"
 	"github.com/harepost/harepost/internal/phrase"
-	"github.com/harepost/harepost/scheduler"
 )
 
 const (
@@ -32,13 +33,26 @@ const (
 // A Reporter derives the conditions of destinations. It is safe for concurrent use.
 type Reporter struct {
 	*Service
-	stats   *stats.Collector
-	overdue overdueWatch
+	sources Sources
+
+	// Owned by LateTask.
+	lateWatches  map[state.Lane]*lateWatch
+	watchedSince time.Time
 }
 
-// NewReporter returns a Reporter. The failures come from the statistics, which every node has, and
-// not from the scheduler, which forgets them with its term.
-func NewReporter(s *Service, st *stats.Collector) *Reporter { return &Reporter{Service: s, stats: st} }
+// Sources are the parts of the engine that a Reporter reads.
+type Sources struct {
+	// Stats has the failures on every node. The scheduler forgets them with its term.
+	Stats   *stats.Collector
+	Catalog *catalog.Service
+	Vault   *vault.Vault
+	Watched func() []condition.Condition // the list that the leader has last read
+}
+
+// NewReporter returns a Reporter. It finds late work only while its LateTask runs.
+func NewReporter(s *Service, sources Sources) *Reporter {
+	return &Reporter{Service: s, sources: sources}
+}
 
 // Report is a condition.Reporter.
 func (r *Reporter) Report(s *condition.Survey) error {
@@ -46,14 +60,7 @@ func (r *Reporter) Report(s *condition.Survey) error {
 	r.reportFailing(s, explained)
 	r.reportBehind(s, explained)
 	r.reportThrottled(s)
-	paused := r.reportPaused(s)
-	if r.core.IsCopy() { // which has its own condition
-		return paused
-	}
-	if err := r.reportOverdue(s, explained); err != nil {
-		return err
-	}
-	return paused
+	return r.reportPaused(s)
 }
 
 // subject returns a destination as the subject of a condition, and how a sentence names it.
@@ -115,9 +122,7 @@ func isOfEndpoint(name lane.Name) bool {
 
 // describePausedURL completes the condition of a URL. It counts the deliveries of the URL's host, not of flows.
 func (r *Reporter) describePausedURL(set *lane.Setting, c *condition.Condition) error {
-	path := "/" + strings.SplitN(set.Name.Text, "/", 4)[3]
-	target, _ := hostTarget(set.Name, path)
-	l := state.Lane{Account: set.Account, Destination: target.Destination()}
+	target, l := splitURL(set.Account, set.Name)
 	var stored []state.Queued
 	var more bool
 	err := r.core.Read(func(st *state.State) (err error) {
@@ -134,18 +139,18 @@ func (r *Reporter) describePausedURL(set *lane.Setting, c *condition.Condition) 
 	if more {
 		c.Cause = strings.Replace(c.Cause, "; ", "; at least ", 1)
 	}
-	c.Command = condition.Command("destinations resume", lane.HostName(&target).Text) + " --path " + phrase.Word(path)
+	c.Command = condition.Command("destinations resume", lane.HostName(&target).Text) + " --path " + phrase.Word(target.URI)
 	return err
 }
 
 func (r *Reporter) reportFailing(s *condition.Survey, explained map[state.Lane]bool) {
-	lanes := r.stats.FailingLanes(account.ID(s.Account))
+	lanes := r.sources.Stats.FailingLanes(account.ID(s.Account))
 	s.Examined(len(lanes))
 	for i := range lanes {
 		f := &lanes[i]
 		v, isListed := r.inspect().Lane(f.Lane)
 		pending := r.pending(f.Lane, &v)
-		streak, isWhole := lastingStreak(f, pending > 0, v.Breaker != scheduler.Closed, s.Now.UnixMilli(), func(url uint64) bool {
+		streak, isWhole := lastingStreak(f, pending > 0, s.Now.UnixMilli(), func(url uint64) bool {
 			return r.isPaused(state.Lane{Account: f.Account, Destination: url})
 		})
 		if streak == nil || r.isStopped(f.Lane) || v.Waits && v.Reason.IsOutage() {
@@ -176,7 +181,7 @@ func (r *Reporter) reportFailing(s *condition.Survey, explained map[state.Lane]b
 
 // lastingStreak returns the longest streak that makes a lane count as failing, or nil. isWhole
 // means that all of its URLs fail. One of several must have failed for passingFailure by itself.
-func lastingStreak(f *stats.FailingLane, hasPending, isBroken bool, now int64, isPaused func(url uint64) bool) (longest *stats.Streak, isWhole bool) {
+func lastingStreak(f *stats.FailingLane, hasPending bool, now int64, isPaused func(url uint64) bool) (longest *stats.Streak, isWhole bool) {
 	within := func(at int64, d time.Duration) bool { return max(now-at, at-now) < d.Milliseconds() }
 	isCurrent := func(s *stats.Streak) bool { return within(s.Last, idleFailure) || hasPending && s.RetryAt != 0 }
 	isActive := false
@@ -195,7 +200,7 @@ func lastingStreak(f *stats.FailingLane, hasPending, isBroken bool, now int64, i
 	}
 	mayPass := within(f.LastSuccess, passingFailure) ||
 		hasPending && within(f.Whole.First, passingFailure) && f.Whole.RetryAt != 0 && f.Whole.RetryAt-f.Whole.First < passingFailure.Milliseconds()
-	isWhole = isActive && f.Whole.First != 0 && isCurrent(&f.Whole) && (isBroken || !mayPass)
+	isWhole = isActive && f.Whole.First != 0 && isCurrent(&f.Whole) && !mayPass
 	if isWhole && (longest == nil || f.Whole.First < longest.First) {
 		longest = &f.Whole
 	}
@@ -228,6 +233,5 @@ func (r *Reporter) reportBehind(s *condition.Survey, explained map[state.Lane]bo
 			Kind: kind, Subject: subject, Since: b.Since, Count: pending, Command: b.Command(false),
 			Cause: fmt.Sprintf("%s falls behind at %s of %s%s", text, limit, phrase.Plural(b.Limit, "concurrent attempt", "concurrent attempts"), waiting(pending)),
 		})
-		explained[l] = true
 	}
 }

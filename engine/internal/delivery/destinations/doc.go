@@ -9,4 +9,7 @@
 // detect such a destination, a periodic scan of all lanes compares the last three samples of each
 // lane that is at its limit. The detection thus costs an attempt only one counter increment; see
 // behind.go.
+//
+// Whatever delays a delivery, a second scan reports it once it is late; late.go has the rule. That scan
+// reads the keys of the state, so it also finds deliveries that the scheduler has lost.
 package destinations

@@ -12,6 +12,7 @@ import (
 	"github.com/harepost/harepost/engine/internal/delivery/schedbridge"
 	"github.com/harepost/harepost/engine/lane"
 	"github.com/harepost/harepost/engine/state"
+	"github.com/harepost/harepost/internal/private"
 	"github.com/harepost/harepost/scheduler"
 )
 
@@ -21,7 +22,7 @@ type Destination struct {
 	Account  account.ID
 	ID       uint64 // within the account
 	Name     lane.Name
-	Pending  int64 // in memory or on disk; includes InFlight, but not deliveries behind an ordering key
+	Pending  int64 // in memory or on disk; includes InFlight, and the deliveries that wait in orders
 	InFlight int
 	Limit    int // adaptive limit of attempts in flight; 0 without recent traffic
 
@@ -116,14 +117,20 @@ func (s *Service) Destinations(a account.ID, q DestinationQuery) (page []Destina
 			from.Destination = q.After
 		}
 		s.eachLane(from, func(l state.Lane, v *scheduler.LaneView) bool { return s.mayJoin(&p, l, v) }, func(d *Destination) bool {
-			p.add(d)
+			if !d.Name.IsURL() {
+				p.add(d)
+			} else if q.State == PausedDestination { // its host does not show the pause
+				p.add(s.pausedURL(d))
+			}
 			return !p.isFull()
 		})
 	}
 	page, next = p.done()
 	if q.URLs {
 		for i := range page {
-			s.addURLs(st, page[i].Account, &page[i])
+			if !page[i].Name.IsURL() {
+				s.addURLs(st, page[i].Account, &page[i])
+			}
 		}
 	}
 	return page, next, nil
@@ -227,16 +234,15 @@ func (q *DestinationQuery) selects(d *Destination, now time.Time) bool {
 }
 
 // eachLane calls fn with the lanes of from's account above from, ascending, until fn returns false.
-// They are the lanes with recent traffic or with settings, less those that consider rejects.
+// They are the lanes with recent traffic, and the lanes and URLs with settings, less those that consider rejects.
 func (s *Service) eachLane(from state.Lane, consider func(state.Lane, *scheduler.LaneView) bool, fn func(*Destination) bool) {
 	var v scheduler.LaneView // outside the loop, because it escapes
 	for l := range s.lanesAfter(from) {
-		var active bool
-		if v, active = s.inspect().Lane(l); !consider(l, &v) {
+		if v, _ = s.inspect().Lane(l); !consider(l, &v) {
 			continue
 		}
 		d := s.destination(l, &v)
-		if d.Name == (lane.Name{}) || !active && d.Name.IsURL() {
+		if d.Name == (lane.Name{}) {
 			continue
 		}
 		if !fn(&d) {
@@ -253,7 +259,7 @@ func (s *Service) isPaused(l state.Lane) bool {
 // pending returns Destination.Pending.
 func (s *Service) pending(l state.Lane, v *scheduler.LaneView) int64 {
 	b, _ := s.core.State().Backlog(l)
-	return int64(v.Young) + b.Pending
+	return int64(v.Young) + b.Pending + s.core.State().WaitingInOrders(private.Key{}, l)
 }
 
 // behind returns Destination.Behind, which the caller must not change.

@@ -60,12 +60,10 @@ func (s *Service) UpdateMetrics() {
 	})
 	s.inspect().EachLane(func(v *scheduler.LaneView) {
 		w.count(v)
-		l := topLane{key: v.Key, pending: int64(v.Young), inFlight: v.InFlight}
-		if b, ok := s.core.State().Backlog(schedbridge.StateLane(v.Key)); ok {
-			l.pending += b.Pending
-			if v.Ended > 0 && v.FailingSince == 0 {
-				w.stored = append(w.stored, v.Key)
-			}
+		l := topLane{key: v.Key, pending: s.pending(schedbridge.StateLane(v.Key), v), inFlight: v.InFlight}
+		b, isStored := s.core.State().Backlog(schedbridge.StateLane(v.Key))
+		if isStored && v.Ended > 0 && v.FailingSince == 0 {
+			w.stored = append(w.stored, v.Key)
 		}
 		if v.Waits && v.OldestDue <= now {
 			l.oldestDue = v.OldestDue
@@ -80,7 +78,7 @@ func (s *Service) UpdateMetrics() {
 			w.add(l)
 		}
 		if watched := s.watches[v.Key]; watched != nil || v.Crowding.Limit > 0 {
-			if watched = cmp.Or(watched, new(watch)); watched.observe(v, l.pending, cpuWait, at) {
+			if watched = cmp.Or(watched, new(watch)); watched.observe(v, int64(v.Young)+b.Pending, cpuWait, at) {
 				watches[v.Key] = watched
 			}
 		}

@@ -11,6 +11,7 @@ import (
 // A Queue describes the pending deliveries of a lane.
 type Queue struct {
 	Pending     int64     // as in Destination
+	Late        int64     // see Late
 	Paused      bool      // the lane is paused, or its account suspended
 	NextAttempt time.Time // the earliest start of the next attempt; zero if it is paused or none waits
 	WaitingFor  string    // as in Destination
@@ -21,6 +22,9 @@ func (s *Service) Queue(l state.Lane) Queue {
 	v, _ := s.inspect().Lane(l)
 	d := s.destination(l, &v)
 	q := Queue{Pending: d.Pending, Paused: d.Paused || v.Waits && v.Reason == scheduler.Suspended, WaitingFor: d.WaitingFor}
+	if late := s.LateLanes(l.Account)[l]; late != nil && !q.Paused {
+		q.Late = min(late.Condition.Count, q.Pending)
+	}
 	if v.Waits && !q.Paused {
 		q.NextAttempt = slices.MaxFunc([]time.Time{s.core.Timestamp(), d.OldestDue, d.ProbeAt, d.RetryAfterUntil}, time.Time.Compare)
 		if end := d.QuotaSince.Add(d.Quota.Period); d.QuotaUsed >= d.Quota.Limit && end.After(q.NextAttempt) {

@@ -23,15 +23,15 @@ const (
 	maxCountedRetries = 200
 )
 
-// ReportRetries is the condition.Reporter of the company's receivers that work again, while deliveries
-// that have failed there still wait for their retries.
+// ReportRetries is the condition.Reporter of the company's receivers that accept deliveries, while others
+// that have failed there still wait for their retries. Unlike late work, this follows a repair immediately.
 func (r *Reporter) ReportRetries(s *condition.Survey) (failure error) {
 	scan := r.lastScan.Load()
 	if scan == nil || r.core.IsCopy() {
 		return nil
 	}
 	failing := make(map[state.Lane]stats.FailingLane)
-	for _, f := range r.stats.FailingLanes(account.ID(s.Account)) {
+	for _, f := range r.sources.Stats.FailingLanes(account.ID(s.Account)) {
 		failing[f.Lane] = f
 	}
 	for _, key := range scan.stored {
@@ -40,9 +40,12 @@ func (r *Reporter) ReportRetries(s *condition.Survey) (failure error) {
 			continue
 		}
 		s.Examined(1)
+		if r.LateLanes(l.Account)[l] != nil {
+			continue
+		}
 		name := r.NameOf(l)
 		endpoint, _ := fanout.EndpointPrefix.Parse(name.Text)
-		if failing[l].Whole.First != 0 || r.stats.IsSuspect(stats.Subject{Account: l.Account, ID: endpoint}) || r.isStopped(l) {
+		if failing[l].Whole.First != 0 || r.sources.Stats.IsSuspect(stats.Subject{Account: l.Account, ID: endpoint}) || r.isStopped(l) {
 			continue
 		}
 		subject, text := r.subject(l.Account, name)
@@ -61,8 +64,8 @@ func (r *Reporter) ReportRetries(s *condition.Survey) (failure error) {
 		}
 		s.Add(condition.Condition{
 			Kind: condition.RetriesWaiting, Subject: subject, Count: int64(len(retries)),
-			Cause:   fmt.Sprintf("%s works again, but %s for a retry%s.", text, count, until),
-			Command: condition.Command("deliveries run --yes --status retrying --destination", subject.ID),
+			Cause:   fmt.Sprintf("%s accepts deliveries, but %s for a retry%s.", text, count, until),
+			Command: condition.Command("deliveries run --keep-retries --yes --status retrying --destination", subject.ID),
 		})
 	}
 	return failure

@@ -25,6 +25,7 @@ type Service struct {
 	lanes    laneCache
 	urls     laneCache                // by account and Target.URLHash
 	lastScan atomic.Pointer[laneScan] // lets a scrape take constant time
+	late     atomic.Pointer[map[account.ID]map[state.Lane]*Late]
 
 	scanning  sync.Mutex                   // guards the fields below
 	watches   map[scheduler.LaneKey]*watch // each has had an attempt in flight lately, which bounds them

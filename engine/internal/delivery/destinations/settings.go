@@ -228,6 +228,9 @@ func (s *Service) resolve(a account.ID, ref *DestinationRef) (list []Destination
 			return !seen[l.Destination] && s.NameOf(l).Host() == ref.Host
 		}
 		s.eachLane(state.Lane{Account: a}, onHost, func(d *Destination) bool {
+			if d.Name.IsURL() {
+				return true
+			}
 			list = append(list, *d)
 			return true
 		})

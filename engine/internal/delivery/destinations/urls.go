@@ -91,6 +91,23 @@ func (s *Service) urlsTo(a account.ID, ref *DestinationRef, list []Destination) 
 	return urls
 }
 
+// pausedURL adds the waiting deliveries to the description of a URL's setting.
+func (s *Service) pausedURL(d *Destination) *Destination {
+	_, l := splitURL(d.Account, d.Name)
+	for _, v := range s.inspect().URLs(l) {
+		if v.URL == d.ID {
+			d.Pending = int64(v.Young + v.Held)
+		}
+	}
+	return d
+}
+
+// splitURL returns the target of a URL's name, and the lane of its host.
+func splitURL(a account.ID, url lane.Name) (delivery.Target, state.Lane) {
+	target, _ := hostTarget(url, "/"+strings.SplitN(url.Text, "/", 4)[3])
+	return target, state.Lane{Account: a, Destination: target.Destination()}
+}
+
 // hasURLSetting reports whether a path at the host has a setting.
 func (s *Service) hasURLSetting(a account.ID, host lane.Name, path string) bool {
 	t, ok := hostTarget(host, path)

@@ -22,7 +22,6 @@ import (
 	"github.com/harepost/harepost/internal/panics"
 	"github.com/harepost/harepost/internal/phrase"
 	"github.com/harepost/harepost/internal/polling"
-	"github.com/harepost/harepost/scheduler"
 )
 
 // passingFailure is how long failures raise no condition, because a healthy receiver fails single attempts.
@@ -32,7 +31,7 @@ const passingFailure = time.Minute
 func mayPass(h *customer.Health, now time.Time) bool {
 	end := h.FailingSince.Add(passingFailure)
 	return now.Sub(h.LastSuccess) < passingFailure ||
-		now.Before(end) && h.Waiting > 0 && h.NextAttempt.Before(end) && h.WaitingFor != scheduler.BreakerOpen.String()
+		now.Before(end) && h.Waiting > 0 && h.NextAttempt.Before(end)
 }
 
 // ReportEndpoints is the condition.Reporter of endpoints, including those for operational webhooks.

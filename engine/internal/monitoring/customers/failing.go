@@ -10,6 +10,7 @@ import (
 
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/engine/internal/delivery/destinations"
 	"github.com/harepost/harepost/engine/internal/stored/record"
 	"github.com/harepost/harepost/engine/internal/views/stats"
 	"github.com/harepost/harepost/engine/state"
@@ -54,10 +55,10 @@ func (s *Service) examineIfFailing(a account.ID, ep *fanout.Endpoint) (*examined
 func (s *Service) ReportManyFailing(sv *condition.Survey) error {
 	return s.eachAccount(account.ID(sv.Account), func(a account.ID) error {
 		sv.Examined(1)
-		if s.stats.CountSuspects(a) < minManyFailing {
+		starts, aboutLate := s.lateCustomers(a)
+		if s.stats.CountSuspects(a)+len(starts) < minManyFailing {
 			return nil
 		}
-		starts := make(map[fanout.ID]time.Time)
 		err := s.eachFailing(a, func(e *examined) {
 			sv.Examined(1)
 			if !e.IsInbox && (e.Health.Blocked || !mayPass(&e.Health, sv.Now)) {
@@ -73,13 +74,37 @@ func (s *Service) ReportManyFailing(sv *condition.Survey) error {
 		}
 		// It began with the endpoint that made them too many.
 		sorted := slices.SortedFunc(maps.Values(starts), time.Time.Compare)
-		sv.Add(condition.Condition{
+		c := condition.Condition{
 			Kind: condition.ManyEndpointsFailing, Subject: condition.Subject{Type: condition.OfAccount, ID: a.String(), Account: uint64(a)},
 			Since: sorted[max(minManyFailing-1, inUse/manyFailingShare)], Count: int64(len(starts)), Command: condition.Command("endpoints failing"),
 			Cause: fmt.Sprintf("Of %s in use, %d are failing.", phrase.Plural(inUse, "endpoint", "endpoints"), len(starts)),
-		})
+		}
+		if aboutLate != "" {
+			c.Cause, c.Command = c.Cause+" "+aboutLate, condition.Command("deliveries list --status retrying --until 5m")
+		}
+		sv.Add(c)
 		return nil
 	})
+}
+
+// lateCustomers returns since when each customer's endpoint keeps failing some messages, and sentences
+// about those messages, if there are any.
+func (s *Service) lateCustomers(a account.ID) (starts map[fanout.ID]time.Time, text string) {
+	starts = make(map[fanout.ID]time.Time)
+	var oldest *destinations.Late
+	var count int64
+	for _, late := range s.destinations.LateLanes(a) {
+		if c := &late.Condition; late.IsFailing && c.Subject.IsCustomer {
+			starts[late.Endpoint], count = c.Since, count+c.Count
+			if oldest == nil || c.Since.Before(oldest.Condition.Since) {
+				oldest = late
+			}
+		}
+	}
+	if oldest == nil {
+		return starts, ""
+	}
+	return starts, fmt.Sprintf("At %d of them, %s. %s", len(starts), phrase.Plural(count, "delivery is late", "deliveries are late"), oldest.Oldest)
 }
 
 // countInUse counts the enabled endpoints that are failing, or have had a success in the last day. It

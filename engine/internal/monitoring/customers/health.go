@@ -74,7 +74,7 @@ func (s *Service) presentHealth(a account.ID, ep *fanout.Endpoint) (h customer.H
 		streak.Failures = nil // the present URL has not been tried
 	}
 	queue := s.destinations.Queue(laneOf(a, ep.ID))
-	h = customer.Health{LastSuccess: streak.LastSuccess, Waiting: queue.Pending + int64(line.Waiting)}
+	h = customer.Health{LastSuccess: streak.LastSuccess, Waiting: queue.Pending, Late: queue.Late}
 	if line.Blocked {
 		h.WaitingFor = inorder.Reason
 	} else if !ep.Disabled {

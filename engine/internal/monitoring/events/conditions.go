@@ -24,11 +24,15 @@ const (
 	// A condition is raised when it is settleTime old, and cleared when it has been absent for holdTime.
 	settleTime = 10 * time.Second
 	holdTime   = 30 * time.Second
+	// A failure with a backlog must be absent for longer than the minute for which one success ends it.
+	backlogHoldTime = 90 * time.Second
 	// One that returns within flapTime must be absent that long. So no raise is ever held back, and
 	// the last event of a flapping condition says that it is there.
 	flapTime = 10 * time.Minute
 	// warmUpTime is how long a new leader may take to find a condition again.
 	warmUpTime = 2 * time.Minute
+	// lateWarmUpTime is the same for late work, whose backlog the leader must watch for minutes.
+	lateWarmUpTime = 5 * time.Minute
 	// retryTime is how long an event waits that has exceeded a share.
 	retryTime = 10 * time.Minute
 
@@ -59,14 +63,20 @@ type followed struct {
 func passed(d time.Duration, t, now time.Time) bool { return now.Sub(t).Abs() >= d }
 
 // hasEvents reports whether the operator is notified of a condition. Customers' dead letters only
-// follow from failures that have their own events.
+// follow from failures that have their own events, and their late deliveries count toward many_endpoints_failing.
 func hasEvents(c *condition.Condition) bool {
-	return c.Kind.Severity != condition.Notice && (c.Kind != condition.DeadLetters || c.Owner() != condition.CustomerOwner)
+	isSummedUp := c.Owner() == condition.CustomerOwner && (c.Kind == condition.DeadLetters || c.Kind == condition.DeliveriesOverdue)
+	return c.Kind.Severity != condition.Notice && !isSummedUp
 }
 
 // isFailure reports whether a kind says that a receiver is failing.
 func isFailure(kind string) bool {
 	return kind == condition.DestinationFailing.Name || kind == condition.EndpointFailing.Name
+}
+
+// isLate reports whether a kind can follow from the scan for late work.
+func isLate(kind string) bool {
+	return kind == condition.DeliveriesOverdue.Name || kind == condition.ManyEndpointsFailing.Name
 }
 
 // isPrompt reports whether a condition of a node has events without delay. Their sources do not flap.
@@ -77,7 +87,7 @@ func (r *Reporter) isPrompt(kind, node string) bool {
 // followConditions reports the changes of the list.
 func (r *Reporter) followConditions(now time.Time) {
 	if r.followed == nil {
-		r.followed = make(map[string]*followed)
+		r.followed, r.followedSince = make(map[string]*followed), now
 		if err := r.recall(now); err != nil && r.core.Err() == nil {
 			r.core.Logger.Warn("earlier operator events cannot be read, so some may be repeated", "error", err)
 		}
@@ -109,6 +119,7 @@ func (r *Reporter) followConditions(now time.Time) {
 			}
 		case isBlind, l.Totals[condition.Outage] > 0 && isFailure(f.raised.Condition.Kind): // absence proves nothing
 			f.lastSeen = now
+		case isLate(f.raised.Condition.Kind) && !passed(lateWarmUpTime, r.followedSince, now):
 		case isWhole:
 			r.observe(func() { r.noteAbsent(f, now) })
 		}
@@ -128,6 +139,16 @@ func (r *Reporter) continuesFailure(c condition.Condition, now time.Time) bool {
 	}
 	f.isPresent, f.lastSeen = true, now
 	return true
+}
+
+// hasReportedFailure reports whether the operator takes the destination of c to be failing.
+func (r *Reporter) hasReportedFailure(c condition.Condition) bool {
+	c.Kind = condition.DestinationFailing
+	if id, ok := strings.CutPrefix(c.Subject.ID, lane.FlowPrefix); ok && c.Subject.App.ID != "" {
+		c.Kind, c.Subject.Type, c.Subject.ID = condition.EndpointFailing, condition.OfEndpoint, id
+	}
+	f := r.followed[c.ID()]
+	return f != nil && f.raised != nil
 }
 
 func (r *Reporter) notePresent(c *condition.Condition, now time.Time) {
@@ -168,6 +189,8 @@ func (r *Reporter) notePresent(c *condition.Condition, now time.Time) {
 		default: // the company learns of its own receiver when the warning begins
 			isNew = isNew && passed(settleTime, f.firstSeen, now)
 		}
+	case c.Kind == condition.DeliveriesOverdue:
+		isNew = isNew && passed(settleTime, f.firstSeen, now) && !r.hasReportedFailure(*c)
 	default:
 		isNew = isNew && passed(settleTime, f.firstSeen, now) || !isNew && f.losses.needRepeat(c, now)
 	}
@@ -227,7 +250,15 @@ func (r *Reporter) noteAbsent(f *followed, now time.Time) {
 			ev.addCounts(&l)
 		}
 	}
-	if ev.Type == eventRecovered && f.hold != flapTime || passed(f.hold, f.lastSeen, now) {
+	r.addWaiting(&ev)
+	hold := f.hold
+	if isFailure(ev.Condition.Kind) && ev.Waiting != nil && *ev.Waiting > 0 {
+		hold = max(hold, backlogHoldTime)
+		if l := r.laneOf(&ev); l.FailingSince != 0 && l.Failures >= max(l.Successes, 1) { // a success has only interrupted the failures
+			f.lastSeen = now
+		}
+	}
+	if ev.Type == eventRecovered && f.hold != flapTime || passed(hold, f.lastSeen, now) {
 		r.clear(f, ev, now)
 	}
 }
@@ -266,6 +297,19 @@ func (r *Reporter) reportChange(f *followed, ev event, now time.Time) (isReporte
 
 // laneOf returns the scheduler's view of an event's destination, which is zero if it is idle.
 func (r *Reporter) laneOf(ev *event) scheduler.LaneView {
+	v, _ := r.inspect().Lane(ev.lane())
+	return v
+}
+
+// addWaiting adds the present backlog to an event that ends a destination's trouble.
+func (r *Reporter) addWaiting(ev *event) {
+	if ev.Destination != "" {
+		ev.Waiting = new(r.queueOf(ev.lane()).Pending)
+	}
+}
+
+// lane returns the lane of an event's destination.
+func (ev *event) lane() state.Lane {
 	key, isFlow := strings.CutPrefix(ev.Destination, lane.FlowPrefix)
 	l := state.Lane{Account: ev.accountID(), Destination: delivery.FlowDestination(key)}
 	if !isFlow {
@@ -273,8 +317,7 @@ func (r *Reporter) laneOf(ev *event) scheduler.LaneView {
 		scheme, _, _ := strings.Cut(key, "://")
 		l.Destination = (&delivery.Target{Scheme: scheme, Host: name.Host(), Port: name.Port()}).Destination()
 	}
-	v, _ := r.inspect().Lane(l)
-	return v
+	return l
 }
 
 // recall learns from the newest events which conditions the operator takes to be raised. The events

@@ -6,29 +6,28 @@ import (
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/delivery/schedbridge"
+	"github.com/harepost/harepost/engine/internal/views/stats"
 	"github.com/harepost/harepost/scheduler"
 )
 
-// takeBreakers reports the breakers that have opened or closed.
+// breakerGrace is how long a receiver must have failed before its open breaker is reported. Its
+// conditions wait as long, so a short deploy notifies nobody.
+const breakerGrace = stats.SuccessMemory
+
+// takeBreakers checks the lanes whose breakers have opened or closed.
 func (r *Reporter) takeBreakers(now time.Time) {
 	for range maxQueuedEvents {
-		ev, view, ok := r.inspect().NextEvent()
-		switch {
-		case !ok:
+		_, view, ok := r.inspect().NextEvent()
+		if !ok {
 			return
-		case ev.Kind == scheduler.BreakerOpened && r.breakers.opened(ev.Lane, now):
-			r.reportBreaker(r.laneEvent(eventBreakerOpened, view, schedbridge.WallTime(ev.At)), now)
-		case ev.Kind == scheduler.BreakerClosed && r.breakers.closed(ev.Lane):
-			r.reportBreaker(r.laneEvent(eventBreakerClosed, view, schedbridge.WallTime(ev.At)), now)
 		}
+		r.checkLane(view, now)
 	}
 }
 
 // reportBreaker reports the event of a breaker, unless it is a customer's, whose failure has one event.
-func (r *Reporter) reportBreaker(ev event, now time.Time) {
-	if !r.subjectOf(ev.accountID(), ev.Destination).isCustomer {
-		r.reportShared(ev, ev.accountID(), now)
-	}
+func (r *Reporter) reportBreaker(ev event, now time.Time) (isReported bool) {
+	return !r.subjectOf(ev.accountID(), ev.Destination).isCustomer && r.reportShared(ev, ev.accountID(), now)
 }
 
 // waitsForCustomer reports whether a lane is delayed by what a customer's receiver can take.
@@ -60,12 +59,16 @@ func (r *Reporter) scanLanes(now time.Time) {
 
 // checkLane reports changes in a lane's breaker.
 func (r *Reporter) checkLane(l scheduler.LaneView, now time.Time) {
-	// takeBreakers misses a change if the scheduler dropped it, or it came during breakerPause.
+	hasLasted := l.FailingSince != 0 && now.Sub(schedbridge.WallTime(l.FailingSince)) >= breakerGrace && l.Successes == 0
 	switch {
-	case l.Breaker != scheduler.Closed && r.breakers.opened(l.Key, now):
-		r.reportBreaker(r.laneEvent(eventBreakerOpened, l, now), now)
+	case l.Breaker != scheduler.Closed && hasLasted && r.breakers.opened(l.Key, now):
+		if !r.reportBreaker(r.laneEvent(eventBreakerOpened, l, now), now) {
+			r.breakers.closed(l.Key) // so its closing is not reported either
+		}
 	case l.Breaker == scheduler.Closed && r.breakers.closed(l.Key):
-		r.reportBreaker(r.laneEvent(eventBreakerClosed, l, now), now)
+		ev := r.laneEvent(eventBreakerClosed, l, now)
+		r.addWaiting(&ev)
+		r.reportBreaker(ev, now)
 	}
 }
 

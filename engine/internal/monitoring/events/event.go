@@ -2,6 +2,8 @@ package events
 
 import (
 	"encoding/json"
+	"fmt"
+	"strings"
 	"time"
 
 	"github.com/harepost/harepost/engine/account"
@@ -26,6 +28,7 @@ type event struct {
 	FailingSeconds   int64           `json:"failing_seconds,omitempty"`
 	Failures         *int            `json:"failures_last_minute,omitempty"`
 	Successes        *int            `json:"successes_last_minute,omitempty"`
+	Waiting          *int64          `json:"waiting,omitempty"` // deliveries, when a destination's trouble ends
 	ProbeAt          *time.Time      `json:"probe_at,omitempty"`
 	LagSeconds       *int64          `json:"lag_seconds,omitempty"`
 	WaitingFor       string          `json:"waiting_for,omitempty"`
@@ -49,6 +52,18 @@ type event struct {
 func (ev *event) accountID() account.ID {
 	a, _ := account.ParseID(ev.AccountID) // 0 if it has none
 	return a
+}
+
+// orderingKey returns a key that an event shares with the event that ends it, so that they arrive in order.
+func (ev *event) orderingKey() string {
+	family, _, _ := strings.Cut(ev.Type, ".")
+	switch {
+	case ev.Destination != "" && ev.Type != eventLag && ev.Type != eventLagCleared:
+		return fmt.Sprintf("%s_%x", ev.AccountID, ev.lane().Destination)
+	case ev.Condition != nil:
+		return ev.Condition.ID
+	}
+	return family
 }
 
 // isOfCondition reports whether a stored event has the fields that its type has for a condition.

@@ -13,6 +13,7 @@ import (
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/core"
+	"github.com/harepost/harepost/engine/internal/delivery/destinations"
 	"github.com/harepost/harepost/engine/internal/delivery/schedbridge"
 	"github.com/harepost/harepost/engine/internal/runner"
 	"github.com/harepost/harepost/engine/internal/views/reads"
@@ -36,6 +37,7 @@ type Reporter struct {
 	reads   *reads.Reader
 	inspect func() *schedbridge.Inspector
 	nameOf  func(state.Lane) lane.Name
+	queueOf func(state.Lane) destinations.Queue
 	send    SendFunc
 
 	consoleURL string
@@ -43,15 +45,16 @@ type Reporter struct {
 	appOf      AppFunc
 	isCustomer func(a account.ID, app fanout.ID) bool
 
-	mu       sync.Mutex // guards the fields below
-	breakers reportedBreakers
-	lag      overLimit
-	rate     deadRate
-	deadOver overLimit
-	followed map[string]*followed // by the condition's id; nil before the first poll of a term
-	watched  time.Time
-	scanned  time.Time
-	queue    []event // events not yet accepted as deliveries
+	mu            sync.Mutex // guards the fields below
+	breakers      reportedBreakers
+	lag           overLimit
+	rate          deadRate
+	deadOver      overLimit
+	followed      map[string]*followed // by the condition's id; nil before the first poll of a term
+	followedSince time.Time            // that poll
+	watched       time.Time
+	scanned       time.Time
+	queue         []event // events not yet accepted as deliveries
 
 	companyShares, customerShares shares
 
@@ -79,7 +82,7 @@ const (
 type AppFunc func(a account.ID, endpoint fanout.ID) fanout.ID
 
 // A SendFunc accepts an encoded event for delivery.
-type SendFunc func(ctx context.Context, body []byte, labels ...string) error
+type SendFunc func(ctx context.Context, body []byte, orderingKey string, labels ...string) error
 
 // Sources are the parts of the engine that a Reporter reads.
 type Sources struct {
@@ -87,6 +90,7 @@ type Sources struct {
 	Reads   *reads.Reader
 	Inspect func() *schedbridge.Inspector // the current term's scheduler
 	NameOf  func(state.Lane) lane.Name
+	QueueOf func(state.Lane) destinations.Queue
 	AppOf   AppFunc
 
 	IsCustomer func(a account.ID, app fanout.ID) bool
@@ -97,7 +101,7 @@ type Sources struct {
 func New(c *core.Core, o Options, s Sources, send SendFunc) *Reporter {
 	o.withDefaults()
 	return &Reporter{
-		core: c, opts: o, board: s.Board, reads: s.Reads, inspect: s.Inspect, nameOf: s.NameOf, appOf: s.AppOf, send: send,
+		core: c, opts: o, board: s.Board, reads: s.Reads, inspect: s.Inspect, nameOf: s.NameOf, queueOf: s.QueueOf, appOf: s.AppOf, send: send,
 		consoleURL: s.ConsoleURL, isCustomer: s.IsCustomer, companyShares: newShares(), customerShares: newShares(), dropped: make(map[account.ID]drops),
 		summaries: quota.New[source](quota.Rate{Burst: 1, Units: 1, Interval: time.Minute}),
 	}
@@ -231,7 +235,7 @@ func (r *Reporter) flush(ctx context.Context) {
 		if r.queue[0].Condition != nil {
 			labels = append(labels, conditionLabel)
 		}
-		err := r.send(ctx, r.queue[0].encode(), labels...)
+		err := r.send(ctx, r.queue[0].encode(), r.queue[0].orderingKey(), labels...)
 		isTemporary := errors.Is(err, core.ErrOverloaded) || errors.Is(err, core.ErrStorageFull) || errors.Is(err, core.ErrUnknown) ||
 			errors.Is(err, core.ErrNotLeader) || errors.Is(err, core.ErrClosed)
 		if isTemporary || err != nil && ctx.Err() != nil {

@@ -10,6 +10,7 @@ import (
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/coretest"
+	"github.com/harepost/harepost/engine/internal/delivery/destinations"
 	"github.com/harepost/harepost/engine/internal/views/reads"
 	"github.com/harepost/harepost/engine/lane"
 	"github.com/harepost/harepost/engine/state"
@@ -23,7 +24,7 @@ type outbox struct {
 	sent []map[string]any
 }
 
-func (o *outbox) send(_ context.Context, body []byte, _ ...string) error {
+func (o *outbox) send(_ context.Context, body []byte, _ string, _ ...string) error {
 	if o.err != nil {
 		return o.err
 	}
@@ -42,9 +43,10 @@ func newReporter(t *testing.T) (*Reporter, *outbox) {
 		return lane.Name{Kind: lane.Flow, Text: fanout.EndpointPrefix.Format(fanout.ID{byte(l.Destination)})}
 	}
 	appOf := func(_ account.ID, endpoint fanout.ID) fanout.ID { return endpoint }
+	queueOf := func(state.Lane) destinations.Queue { return destinations.Queue{} }
 	isCustomer := func(account.ID, fanout.ID) bool { return true }
 	board := condition.NewBoard(condition.Options{Now: c.Now, Term: c.Term, Logger: c.Logger, AccountName: func(uint64) string { return "Shop" }})
-	return New(c, Options{Target: &coretest.Target}, Sources{board, reads.New(c, nil, nil), inspect, nameOf, appOf, isCustomer, "https://example.com/hooks/console"}, out.send), out
+	return New(c, Options{Target: &coretest.Target}, Sources{board, reads.New(c, nil, nil), inspect, nameOf, queueOf, appOf, isCustomer, "https://example.com/hooks/console"}, out.send), out
 }
 
 // flood reports n events about a destination, and returns how many are queued.

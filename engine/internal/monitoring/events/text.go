@@ -50,7 +50,7 @@ func (ev *event) sentence() string {
 	case eventBreakerOpened:
 		return fmt.Sprintf("Warning: %s keeps failing, so its deliveries wait until it works again.", receiver)
 	case eventBreakerClosed, eventRecovered:
-		return fmt.Sprintf("Recovered: %s works again.", receiver)
+		return fmt.Sprintf("Recovered: %s accepts deliveries again.%s", receiver, ev.aboutWaiting())
 	case eventFailing:
 		return fmt.Sprintf("Failing for %s: %s", seconds(ev.FailingSeconds), ev.Condition.Cause)
 	case eventLag:
@@ -65,12 +65,26 @@ func (ev *event) sentence() string {
 		return fmt.Sprintf("Warning: there were too many operator events, so the server has dropped %d.", ev.Count)
 	}
 	switch {
+	case ev.State == "cleared" && ev.Waiting != nil:
+		return fmt.Sprintf("Ended: the warning %q about %s.%s", ev.Condition.Title, receiver, ev.aboutWaiting())
 	case ev.State == "cleared":
-		return "Ended: " + ev.Condition.Cause
+		return "Ended, and no longer true: " + ev.Condition.Cause
 	case ev.Condition.Severity == condition.Error:
 		return "Error: " + ev.Condition.Cause
 	}
 	return "Warning: " + ev.Condition.Cause
+}
+
+// aboutWaiting returns the sentences that follow the end of a destination's trouble.
+func (ev *event) aboutWaiting() string {
+	switch {
+	case ev.Waiting == nil:
+		return ""
+	case *ev.Waiting == 0:
+		return " No delivery waits now."
+	}
+	return " " + phrase.Plural(*ev.Waiting, "delivery waits", "deliveries wait") +
+		` now. To send those that wait for a retry, use "Retry now" in the console, or harepost deliveries run --keep-retries --status retrying.`
 }
 
 var (

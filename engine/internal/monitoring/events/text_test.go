@@ -27,7 +27,7 @@ func TestEveryEventHasATextWithTheConsolesLink(t *testing.T) {
 	must.Equal(t, "the text", s.out.sent[0]["text"], any("Warning: It is wrong. See https://example.com/hooks/console/?account_id="+account.ID(7).String()))
 	s.consoleURL = ""
 	s.expect(eventCleared, time.Minute)
-	must.Equal(t, "the text without a console", s.out.sent[0]["text"], any("Ended: It is wrong. See `harepost status`."))
+	must.Equal(t, "the text without a console", s.out.sent[0]["text"], any("Ended, and no longer true: It is wrong. See `harepost status`."))
 }
 
 func TestPlainTextNeitherMentionsNorLinks(t *testing.T) {

@@ -62,8 +62,8 @@ function stepPage({ kind, owner, subject: { type, id, application: app } }) {
  * @param {Condition} condition
  * @param {() => Promise<void>} refresh
  */
-function stepButton({ kind, subject: { id, account } }, refresh) {
-  if (kind === "retries_waiting") {
+function stepButton({ kind, subject: { type, id, account } }, refresh) {
+  if (kind === "retries_waiting" || (kind === "deliveries_overdue" && type === "destination")) {
     return may("support") && button("Retry now", async () => {
       await retryNow({ account_id: session.role === "operator" ? account?.id : undefined, filter: { destination: id } });
       await refresh();

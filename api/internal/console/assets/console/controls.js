@@ -28,8 +28,13 @@ export function nameOf({ destination, customer }) {
   return customer?.endpoint.url ?? destination;
 }
 
+/** Returns the host of a URL that is listed by itself, and otherwise undefined. */
+function hostOf({ kind, destination, account_id }) {
+  return kind === "url" ? { account_id, destination: destination.match(/^https?:\/\/[^/]+/)[0] } : undefined;
+}
+
 /** Returns the buttons for a destination, or for a URL of the destination parent. */
-export function controls(destination, refresh, { parent, size } = {}) {
+export function controls(destination, refresh, { parent = hostOf(destination), size } = {}) {
   const name = nameOf(destination);
   const api = apiOf(parent ?? destination);
   const route = path`/destinations/${(parent ?? destination).destination}`;

@@ -19,14 +19,15 @@ export function quote(text) {
 
 const toBase64 = (text) => btoa(utf8(text).map((byte) => String.fromCharCode(byte)).join(""));
 
-/** Returns the command for a delivery that was read with include=payload. */
-export function curlCommand({ method, target, headers = {}, body, body_encoding: encoding }) {
+/** Returns the command for a delivery that was read with include=payload. Its headers may be a list of pairs. */
+export function curlCommand({ method, target, headers: given = {}, body, body_encoding: encoding }) {
+  const headers = Array.isArray(given) ? given : Object.entries(given);
   const lines = [`curl --globoff --path-as-is --request ${quote(method)} --url ${quote(target)}`];
-  for (const [name, value] of Object.entries(headers)) {
+  for (const [name, value] of headers) {
     // "Name;" is curl's spelling of an empty header.
     lines.push(`--header ${quote(value === "" ? `${name};` : `${name}: ${value}`)}`);
   }
-  if (body && !Object.keys(headers).some((name) => name.toLowerCase() === "content-type")) {
+  if (body && !headers.some(([name]) => name.toLowerCase() === "content-type")) {
     lines.push("--header 'Content-Type:'"); // Otherwise curl adds the type of a form.
   }
   if (body && (encoding || body.length > maxInlineCharacters || /\p{Cc}/u.test(body))) {

@@ -20,7 +20,7 @@ import { curlCommand } from "./curl.js";
 import { loadDestination } from "./destinations.js";
 import { purgeDialog } from "./jobs.js";
 import { credentialLink, customerLink, destinationLink, endpointLink, messageLink, queueLink } from "./names.js";
-import { api, href, may, session } from "./session.js";
+import { api, fanOut, href, may, session } from "./session.js";
 import { statusBadge, statuses, waitingReason } from "./words.js";
 
 const attemptsPerPage = 25;
@@ -34,6 +34,18 @@ function explainMissing(error) {
       "It may belong to another account, or retention may have removed it.";
   }
   throw error;
+}
+
+/** Returns the method, URL and headers with which a message is sent. Those of an inbox's message are the provider's. */
+async function loadReceived({ customer, message_id: id, target, body_dropped: dropped }) {
+  if (!customer || !session.payloads || dropped) return null;
+  // If the message cannot be read, the delivery still has its body and its content type.
+  const exact = await fanOut.get(path`/app/${customer.application.id}/msg/${id}/request`).catch(() => null);
+  return exact && {
+    method: exact.method,
+    target: target + (exact.query && (target.includes("?") ? "&" : "?") + exact.query),
+    headers: exact.headers.map(({ name, value }) => [name, value]),
+  };
 }
 
 /** Adds the quota of the destination or URL whose limit holds a delivery, if that has one. */
@@ -72,7 +84,7 @@ export async function deliveryView({ params, signal }) {
       const afterChanges = ownChanges;
       const include = session.payloads ? "payload" : null;
       delivery = await api.get(route, { include }).catch(explainMissing);
-      request = { ...delivery, afterChanges, content: readBody(delivery.body, delivery.body_encoding) };
+      request = { ...delivery, afterChanges, content: readBody(delivery.body, delivery.body_encoding), received: await loadReceived(delivery) };
     }
     return withOrder(await withQuota(delivery));
   }
@@ -111,7 +123,7 @@ export async function deliveryView({ params, signal }) {
       description: h("code", {}, delivery.queue_id),
       actions: [
         session.payloads && !request.body_dropped &&
-          copyButton("Copy as curl", () => curlCommand(request), {}),
+          copyButton("Copy as curl", () => curlCommand({ ...request, ...request.received }), {}),
         action(delivery, refresh),
       ],
     }),

@@ -51,7 +51,7 @@ export async function destinationsView({ query, signal }) {
     : empty("No active destinations",
       "A destination is listed while it has pending deliveries, recent attempts or settings.");
   const load = (params) => listAPI.get("/destinations", { limit: pageSize, ...params, ...byName });
-  const loadRows = () => (state || sort ? load({ state, sort, cursor }) : loadFailingFirst(load, cursor));
+  const loadRows = () => (state || sort ? load({ state, sort, cursor }) : withPausedURLs(load, cursor));
   const order = troubledFirst();
   const list = await liveList({
     signal,
@@ -75,6 +75,12 @@ export async function destinationsView({ query, signal }) {
       h("div", { class: "row" }, submitButton("Apply"))),
     list.element,
   ];
+}
+
+/** Is loadFailingFirst with a row for each paused URL on the first page, because its host is not paused. */
+async function withPausedURLs(load, cursor) {
+  const [page, paused] = await Promise.all([loadFailingFirst(load, cursor), cursor ? { data: [] } : load({ state: "paused", limit: maxSorted })]);
+  return { ...page, data: [...page.data, ...paused.data.filter(({ kind }) => kind === "url")] };
 }
 
 const keyOf = (row) => `${row.account_id} ${row.destination}`;
@@ -120,12 +126,12 @@ function troubledFirst() {
 // Lists destinations, or the URLs of parent.
 function destinationTable(rows, conditions, refresh, parent) {
   const name = (row) => {
-    if (!parent) return receiverName(row);
+    if (!parent) return row.kind === "url" ? breakableURL(row.destination) : receiverName(row);
     if (row.destination.endsWith("/*")) return "All other URLs";
     return breakableURL(parent.kind === "flow" ? row.destination : row.destination.slice(parent.destination.length));
   };
   const state = (row) => {
-    const own = ofDestination(conditions, row);
+    const own = ofDestination(conditions, row).filter(({ kind, subject }) => kind !== "destination_paused" || row.kind !== "host" || subject.id === row.destination);
     if (own.length > 0) return [own.map((condition) => h("div", {}, conditionLine(condition))), h("small", {}, activity(row)?.[1])];
     const [tone, title, reason] = plainState(row, conditions);
     return [badge(tone, title), h("small", {}, reason)];

@@ -1,0 +1,238 @@
+package destinations
+
+import (
+	"cmp"
+	"math"
+	"time"
+
+	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/engine/lane"
+	"github.com/harepost/harepost/engine/state"
+	"github.com/harepost/harepost/internal/condition"
+	"github.com/harepost/harepost/internal/phrase"
+	"github.com/harepost/harepost/scheduler"
+)
+
+// A delivery is late if it is unfinished lateAfter after it could first have gone. Age alone would warn of
+// every burst and every short deploy, so a lane gets a warning only if one of two tests holds:
+//
+//   - Tried: its late deliveries that keep failing outnumber what its random failures explain.
+//   - Untried: a late delivery has not started, and the backlog has not shrunk in trendTime.
+//
+// The warning ends when nothing is late, or neither test has held for calmTime.
+const (
+	lateAfter   = 5 * time.Minute
+	minFailures = 3
+	trendTime   = 2 * time.Minute
+	calmTime    = 5 * time.Minute
+
+	// Random failures explain as many late deliveries as a minute has failures, up to maxRandomShare of
+	// the attempts. At that share, an inbox has 27 late events for an allowance of 67. They explain no
+	// delivery that has failed for maxRandomAge, or more often than chance would make one fail in
+	// chanceHorizon. A send with frequent retries would otherwise be explained by its own failures.
+	maxRandomShare = 0.1
+	maxRandomAge   = 3 * time.Hour
+	chanceHorizon  = 100 * 24 * time.Hour
+
+	// countingTime is how long a new leader counts attempts before it trusts their share of failures.
+	countingTime = 30 * time.Second
+
+	// backlogInterval is the minimum time between two remembered backlogs of a lane.
+	backlogInterval = 20 * time.Second
+)
+
+// Late describes a lane that has the condition deliveries_overdue.
+type Late struct {
+	Condition condition.Condition
+	Endpoint  fanout.ID // zero for sends
+	App       fanout.ID
+	IsFailing bool   // the tried test has raised it
+	Oldest    string // a sentence about the oldest late delivery
+}
+
+// LateLanes returns the lanes of an account that the last scan has found late. The caller must not change them.
+func (s *Service) LateLanes(a account.ID) map[state.Lane]*Late {
+	if all := s.late.Load(); all != nil {
+		return (*all)[a]
+	}
+	return nil
+}
+
+// ReportLate is the condition.Reporter of late work.
+func (r *Reporter) ReportLate(s *condition.Survey) error {
+	for _, a := range r.core.AccountsOf(s) {
+		for l, late := range r.LateLanes(a) {
+			s.Examined(1)
+			if s.HasApp(late.App) && !r.isStopped(l) {
+				s.Add(late.Condition)
+			}
+		}
+	}
+	return nil
+}
+
+// A laneOwner says whose receiver a lane has.
+type laneOwner struct {
+	endpoint, app fanout.ID // zero for sends
+	isCustomer    bool
+	isGone        bool   // the endpoint is deleted or disabled, so its deliveries only wait for their end
+	receiver      string // see condition.Condition.Receiver
+}
+
+func (r *Reporter) ownerOf(l state.Lane) laneOwner {
+	name := r.NameOf(l)
+	if !isOfEndpoint(name) {
+		return laneOwner{receiver: name.String()}
+	}
+	o := laneOwner{isGone: true}
+	o.endpoint, _ = fanout.EndpointPrefix.Parse(name.Text)
+	o.app = r.sources.Catalog.AppOfEndpoint(l.Account, o.endpoint)
+	if view, err := r.sources.Catalog.ViewByID(l.Account, o.app); err == nil {
+		if ep := view.Endpoint(o.endpoint); ep != nil {
+			o.isCustomer, o.isGone, o.receiver = view.IsCustomer(), ep.Disabled, lane.HostName(&ep.Target).Text
+		}
+	}
+	return o
+}
+
+// A lateWatch follows a lane with a backlog from scan to scan.
+type lateWatch struct {
+	backlogs []backlogAt // oldest first
+
+	flight      state.Position // the oldest late attempt that was in flight
+	flightSince time.Time
+
+	heldAt, triedHeldAt time.Time // when a test last held; zero if the lane has no warning
+	late                *Late
+}
+
+type backlogAt struct{ unixMilli, deliveries int64 }
+
+// noteBacklog returns by how much the backlog has grown in trendTime, if that is known.
+func (w *lateWatch) noteBacklog(n int64, now time.Time) (growth int64, isKnown bool) {
+	age := func(i int) time.Duration { return now.Sub(time.UnixMilli(w.backlogs[i].unixMilli)) }
+	if len(w.backlogs) > 0 && age(len(w.backlogs)-1) < 0 { // the clock was set back
+		w.backlogs = nil
+	}
+	if len(w.backlogs) == 0 || age(len(w.backlogs)-1) >= backlogInterval {
+		w.backlogs = append(w.backlogs, backlogAt{now.UnixMilli(), n})
+	}
+	for len(w.backlogs) > 1 && age(1) >= trendTime {
+		w.backlogs = w.backlogs[1:]
+	}
+	return n - w.backlogs[0].deliveries, age(0) >= trendTime
+}
+
+// judgeAll updates the watches from the tallies, and publishes the late lanes.
+func (s *lateScan) judgeAll() error {
+	s.watchedSince = cmp.Or(s.watchedSince, s.core.TrustedNow())
+	explained := s.explainedLanes()
+	watches, all := make(map[state.Lane]*lateWatch), make(map[account.ID]map[state.Lane]*Late)
+	for l, t := range s.tallies {
+		if t.owner.isGone || s.isStopped(l) {
+			continue
+		}
+		w := cmp.Or(s.lateWatches[l], new(lateWatch))
+		watches[l] = w
+		s.judge(l, t, w, explained)
+		if w.late != nil {
+			if all[l.Account] == nil {
+				all[l.Account] = make(map[state.Lane]*Late)
+			}
+			all[l.Account][l] = w.late
+		}
+		if err := s.pace(0); err != nil {
+			return err
+		}
+	}
+	s.lateWatches = watches
+	s.late.Store(&all)
+	return nil
+}
+
+// A laneName is a lane as conditions name it.
+type laneName struct {
+	account uint64
+	name    string
+}
+
+// explainedLanes returns the lanes that have another warning.
+func (r *Reporter) explainedLanes() map[laneName]bool {
+	lanes := make(map[laneName]bool)
+	for _, c := range r.sources.Watched() {
+		switch c.Kind {
+		case condition.DestinationFailing, condition.DestinationBehind:
+			lanes[laneName{c.Subject.Account, c.Subject.ID}] = true
+		case condition.EndpointFailing, condition.EndpointBlocked:
+			lanes[laneName{c.Subject.Account, lane.FlowPrefix + c.Subject.ID}] = true
+		}
+	}
+	return lanes
+}
+
+// judge raises, updates or ends the warning of a lane. Another warning only prevents a new one. Failure
+// streaks come and go at a receiver that fails in part, and this warning would flap with them.
+func (s *lateScan) judge(l state.Lane, t *tally, w *lateWatch, explained map[laneName]bool) {
+	now := s.core.TrustedNow()
+	growth, hasTrend := w.noteBacklog(t.backlog, now)
+	if t.tried.count+t.untried.count == 0 || w.late == nil && explained[laneName{uint64(l.Account), s.NameOf(l).String()}] {
+		w.late = nil
+		return
+	}
+	v, _ := s.inspect().Lane(l)
+	tried, untried := s.confirm(&t.tried, &v, now), s.confirm(&t.untried, &v, now)
+	hangs := w.noteFlight(&untried, now)
+	if tried.count > 0 && now.Sub(s.watchedSince) >= countingTime && !tried.isRandom(&v, now) {
+		w.heldAt, w.triedHeldAt = now, now
+	}
+	if hangs || untried.count > 0 && hasTrend && (growth > 0 || growth == 0 && !untried.oldest.isAtLimit) {
+		w.heldAt = now
+	}
+	oldest := tried.oldest
+	switch {
+	case now.Sub(w.heldAt) >= calmTime:
+		w.late = nil
+		return
+	case hangs:
+		oldest = untried.inFlight
+	case tried.count+untried.count == 0: // they are excused for the moment, so the last description stays
+		return
+	case tried.count == 0, untried.count > 0 && untried.oldest.since.Before(oldest.since):
+		oldest = untried.oldest
+	}
+	late := s.describeLate(l, &t.owner, max(tried.count+untried.count, 1), &oldest)
+	late.IsFailing = now.Sub(w.triedHeldAt) < calmTime
+	if w.late != nil {
+		late.Condition.Since = w.late.Condition.Since
+	}
+	w.late = late
+}
+
+// noteFlight reports whether an attempt has been in flight for trendTime beyond its timeout.
+func (w *lateWatch) noteFlight(f *findings, now time.Time) (hangs bool) {
+	if f.inFlight.Position != w.flight {
+		w.flight, w.flightSince = f.inFlight.Position, now
+	}
+	return w.flight != state.Position{} && now.Sub(w.flightSince) >= f.inFlight.timeout+trendTime
+}
+
+// isRandom reports whether a lane's random failures explain its late deliveries.
+func (f *findings) isRandom(v *scheduler.LaneView, now time.Time) bool {
+	share := float64(v.Failures) / float64(max(v.Successes+v.Failures, 1))
+	allowance := min(share, maxRandomShare) * v.Throughput * time.Minute.Seconds()
+	failsAsOftenByChance := v.Throughput*chanceHorizon.Seconds()*math.Pow(maxRandomShare, float64(f.maxFailures)) >= 1
+	return float64(f.count) <= allowance && failsAsOftenByChance && now.Sub(f.oldest.since) < maxRandomAge
+}
+
+func (s *lateScan) describeLate(l state.Lane, owner *laneOwner, count int64, oldest *finding) *Late {
+	s.work += 4 * rowCost
+	subject, text := s.subject(l.Account, s.NameOf(l))
+	late := &Late{Endpoint: owner.endpoint, App: owner.app, Oldest: "The oldest, " + oldest.ID.String() + ", " + oldest.state + "."}
+	late.Condition = condition.Condition{
+		Kind: condition.DeliveriesOverdue, Subject: subject, Since: oldest.since, Count: count, Code: oldest.code, Receiver: owner.receiver,
+		Cause:   text + " has " + phrase.Plural(count, "late delivery", "late deliveries") + ". " + late.Oldest,
+		Command: condition.Command("deliveries list --status pending --until 5m --destination", subject.ID),
+	}
+	return late
+}

@@ -1,0 +1,503 @@
+package engine
+
+import (
+	"encoding/json"
+	"fmt"
+	"math/rand/v2"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/engine/lane"
+	"github.com/harepost/harepost/internal/condition"
+	"github.com/harepost/harepost/internal/inbox"
+	"github.com/harepost/harepost/internal/private"
+	"github.com/harepost/harepost/internal/queue"
+	"github.com/harepost/harepost/internal/randtest"
+	"github.com/harepost/harepost/test/must"
+	"github.com/harepost/harepost/transport"
+)
+
+// A company has one handler, which does what a request's body says, and a chat channel for its events.
+// Its server has the default breakers and retries. It must run in simulate.
+type company struct {
+	*shop
+	Egress
+	interrupt func() // restarts the server, or moves the leadership
+
+	mu     sync.Mutex
+	rng    *rand.Rand
+	isDown bool // every connection to the handler is refused
+	chat   []chatEvent
+}
+
+type chatEvent struct {
+	Type, Text string
+	Waiting    *int64
+}
+
+const chatPort = 10
+
+func newCompany(t *testing.T, hasCluster bool) *company {
+	c := &company{shop: &shop{t: t}, rng: rand.New(rand.NewPCG(randtest.Seed(t), 1))}
+	options := func() Options {
+		o := testOptions(t, vfs.NewMem())
+		c.Egress, o.Transport, o.BreakerFailures, o.FanOut.Timeout = o.Transport, c, 0, 15*time.Second
+		o.Events.Target, o.Events.Secret = new(targetOf(t, fmt.Sprint("http://127.0.0.1:", chatPort))), operatorSecret
+		return o
+	}
+	c.opts, c.interrupt = options(), c.restart
+	if !hasCluster {
+		c.e = openEngine(t, c.opts)
+		c.addApp()
+		return c
+	}
+	log, other := newSharedLog(randtest.Seed(t)), options()
+	first, second := log.member(), log.member()
+	c.opts.Replica, other.Replica = first, second
+	c.e = openEngine(t, c.opts)
+	next := openEngine(t, other)
+	first.lead(t)
+	c.addApp()
+	c.interrupt = func() {
+		first.follow(t)
+		c.e = next
+		second.lead(t)
+	}
+	return c
+}
+
+func (c *company) Do(req *transport.Request, res *transport.Result) {
+	*res = transport.Result{Status: 200, Outcome: transport.Delivered, Connected: true, Started: time.Now(), Latency: time.Millisecond}
+	c.mu.Lock()
+	chance, isDown := c.rng.Float64(), c.isDown
+	if req.Port == chatPort {
+		c.chat = append(c.chat, chatEvent{})
+		_ = json.Unmarshal(req.Body, &c.chat[len(c.chat)-1])
+	}
+	c.mu.Unlock()
+	var does struct {
+		Fails   float64 // the chance
+		Takes   time.Duration
+		Status  int
+		Refused string // by the endpoints whose path begins with it
+	}
+	_ = json.Unmarshal(req.Body, &does)
+	switch {
+	case req.Port == chatPort:
+	case isDown, req.URI == "/dead":
+		*res = transport.Result{Outcome: transport.Failed, Code: transport.CodeConnectionRefused, Started: time.Now()}
+	case does.Takes >= req.Timeout:
+		replyAfter(req.Timeout)(res)
+		res.Status, res.Outcome, res.Code, res.Latency = 0, transport.Failed, transport.CodeTimeout, req.Timeout
+	case does.Status == 429:
+		res.Status, res.Outcome, res.Code, res.RetryAfter, res.HasRetryAfter = 429, transport.Failed, transport.CodeHTTPStatus, time.Minute, true
+		res.Headers = []byte("Retry-After: 60\n")
+	case chance < does.Fails, does.Refused != "" && strings.HasPrefix(req.URI, does.Refused):
+		res.Status, res.Outcome, res.Code = 500, transport.Failed, transport.CodeHTTPStatus
+	default:
+		replyAfter(does.Takes)(res)
+		res.Latency += does.Takes
+	}
+}
+
+const (
+	works = `{}`
+	fails = `{"fails":1}`
+)
+
+func takes(d time.Duration) string { return fmt.Sprintf(`{"takes":%d}`, d) }
+
+// A way is one of the APIs through which the company's own work reaches its handler.
+type way struct {
+	name string
+	open func(*company) (submit func(body string, changes ...func(*Send)))
+}
+
+var (
+	asSend = way{"send", func(c *company) func(string, ...func(*Send)) { return c.submit }}
+
+	asJob = way{"v2", func(c *company) func(string, ...func(*Send)) {
+		return func(body string, changes ...func(*Send)) {
+			c.submit(body, append(changes, func(s *Send) { s.QStash.Enabled, s.Policy.MaxAttempts = true, 20 })...)
+		}
+	}}
+
+	asEvent = way{"inbox", func(c *company) func(string, ...func(*Send)) {
+		app := fanout.App{Name: "Payments", UID: "payments"}
+		app.SetInbox(private.Key{}, &inbox.Inbox{Provider: "stripe"})
+		app, _, err := c.e.Catalog().CreateApp(c.t.Context(), c.a, app, false)
+		c.check(err)
+		c.app = app.ID
+		c.addEndpoint(fanout.Endpoint{Target: targetOf(c.t, clinicHost+"/")})
+		return func(body string, _ ...func(*Send)) { c.publish("payments", body) }
+	}}
+
+	allWays  = []way{asSend, asJob, asEvent}
+	sendWays = allWays[:2]
+)
+
+func (c *company) newSend(body string) *Send {
+	s := sendTo(targetOf(c.t, clinicHost+"/"), body)
+	s.Policy = Policy{MaxAttempts: 25, BaseDelay: time.Second, MaxDelay: time.Hour, Timeout: 15 * time.Second, RespectRetryAfter: true}
+	return s
+}
+
+func (c *company) submit(body string, changes ...func(*Send)) {
+	s := c.newSend(body)
+	for _, change := range changes {
+		change(s)
+	}
+	_, err := c.e.Send(c.t.Context(), c.a, s)
+	c.check(err)
+}
+
+func (c *company) publish(app, body string) {
+	_, _, err := c.e.Messages().Create(c.t.Context(), c.a, app, &fanout.Message{EventType: "a", Payload: []byte(body)}, 0, nil)
+	c.check(err)
+}
+
+// limit changes the handler's destination, whichever way leads there.
+func (c *company) limit(change DestinationChange) {
+	ref := DestinationRef{Scheme: "http", Host: "127.0.0.1", Port: 9}
+	view, err := c.e.catalog.ViewByID(c.a, c.app)
+	c.check(err)
+	for ep := range view.Endpoints.All {
+		ref = DestinationRef{FlowKey: fanout.EndpointPrefix.Format(ep.ID)}
+	}
+	_, err = c.e.ChangeDestinations(c.t.Context(), c.a, ref, change)
+	c.check(err)
+}
+
+func (c *company) addCustomers(n int, path string) {
+	for range n {
+		c.addEndpoint(fanout.Endpoint{Target: targetOf(c.t, clinicHost+path)})
+	}
+}
+
+func (c *company) warnings() []condition.Condition {
+	list, _ := describeConditions(c.e, c.a)
+	return slices.DeleteFunc(list, func(c condition.Condition) bool { return c.Severity() == condition.Notice })
+}
+
+// messages returns the chat's texts. The released events about lag are left out, because they belong to no condition.
+func (c *company) messages() (texts []string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, ev := range c.chat {
+		if !strings.HasPrefix(ev.Type, "deliveries.lag") {
+			texts = append(texts, ev.Text)
+		}
+	}
+	return texts
+}
+
+// An act is what a company does in one second of a scene.
+type act func(c *company, submit func(string, ...func(*Send)), second int)
+
+// among returns the act of steady good work, with one other piece of work each so many seconds.
+func among(body string, each int, changes ...func(*Send)) act {
+	return func(_ *company, submit func(string, ...func(*Send)), second int) {
+		submit(works)
+		if second%each == 0 {
+			submit(body, changes...)
+		}
+	}
+}
+
+// afterLimit is an act that begins by limiting the handler's destination.
+func afterLimit(change DestinationChange, rest act) act {
+	return func(c *company, submit func(string, ...func(*Send)), second int) {
+		if second == 0 {
+			c.limit(change)
+		}
+		rest(c, submit, second)
+	}
+}
+
+// burst returns the act of n pieces of work in the first second.
+func burst(n int, body string, changes ...func(*Send)) act {
+	return func(_ *company, submit func(string, ...func(*Send)), second int) {
+		for i := 0; i < n && second == 0; i++ {
+			submit(body, changes...)
+		}
+	}
+}
+
+func steady(perSecond int, body string, changes ...func(*Send)) act {
+	return func(c *company, submit func(string, ...func(*Send)), _ int) {
+		burst(perSecond, body, changes...)(c, submit, 0)
+	}
+}
+
+func inQueue(s *Send)   { s.Queue = "jobs" }
+func withKey(s *Send)   { s.OrderingKey = "order-7" }
+func asLongJob(s *Send) { s.Policy.Timeout = 5 * time.Minute }
+
+func blockedBy(line func(*Send)) act {
+	return func(c *company, submit func(string, ...func(*Send)), second int) {
+		burst(1, fails, line)(c, submit, second)
+		among(works, 5, line)(c, submit, second)
+	}
+}
+
+const once = 1 << 30
+
+var lateScenes = []struct {
+	name string
+	ways []way
+	act  act
+	want string // a pattern for the steady warning, or "" if the company is healthy
+}{
+	{"one payment fails", allWays, among(fails, once), `^deliveries_overdue 1: .* has 1 late delivery. The oldest, hr_\w+, has failed \d+ times, last with HTTP 500\. \[harepost deliveries list --status pending --until 5m --destination `},
+	{"one payment is retried often", sendWays[:1], among(fails, once, func(s *Send) {
+		s.Policy.MaxAttempts, s.Policy.Jitter, s.Policy.MaxDelay = 1000, JitterNone, 15*time.Second
+	}), `1 late delivery`},
+	{"one payment times out", allWays, among(takes(time.Hour), once), `1 late delivery.* last with timeout`},
+	{"one kind fails", allWays, among(fails, 4), `late deliver.* HTTP 500`},
+	{"one kind times out", allWays, among(takes(time.Hour), 4), `late deliver.* timeout`},
+	{"a bad send blocks a queue", sendWays, blockedBy(inQueue), `late deliver.* HTTP 500`},
+	{"a bad send blocks a key", sendWays[:1], blockedBy(withKey), `late deliver.* HTTP 500`},
+	{"the rate is too low", allWays, afterLimit(DestinationChange{Rate: new(0.2)}, steady(2, works)), `late deliveries.* waits for the configured rate limit`},
+	{"the queue is too narrow", sendWays, steady(1, takes(10*time.Second), inQueue), `late deliveries.* waits .* queue`},
+	{"the handler is too slow", allWays, afterLimit(DestinationChange{Parallelism: new(1)}, steady(1, takes(10*time.Second))), `waits for the limit on concurrent attempts`},
+	{"every second run fails", sendWays[:1], func(c *company, _ func(string, ...func(*Send)), second int) {
+		if second%60 != 0 {
+			return
+		}
+		send, err := c.e.ScheduledSend(c.t.Context(), c.a, c.newSend([]string{works, fails}[second/60%2]), 0)
+		c.check(err)
+		_, _, err = c.e.Schedules().Update(c.t.Context(), c.a, "sync", true, func(s *ScheduleSettings) error { s.Send, s.Cron = send, "* * * * *"; return nil })
+		c.check(err)
+	}, `^(deliveries_overdue|destination_failing)`},
+	{"most customers reject one type", sendWays[:1], func(c *company, _ func(string, ...func(*Send)), second int) {
+		if second == 0 {
+			c.addCustomers(28, "/strict")
+			c.addCustomers(3, "/lenient")
+		}
+		if second%10 == 0 {
+			c.publish("shop", []string{works, `{"refused":"/strict"}`, works}[second/10%3])
+		}
+	}, `^many_endpoints_failing \d+: Of 31 endpoints in use, 2\d are failing. At \d+ of them, \d+ deliveries are late. The oldest, hr_\w+, has failed 3 times`},
+
+	{"2% fail at random", allWays, steady(3, `{"fails":0.02}`), ""},
+	{"10% fail at random", allWays, steady(3, `{"fails":0.1}`), ""},
+	{"delayed sends", sendWays, steady(1, `{"fails":0.1}`, func(s *Send) { s.NotBefore = time.Now().Add(6 * time.Minute) }), ""},
+	{"a delayed send holds its key", sendWays[:1], func(c *company, submit func(string, ...func(*Send)), second int) {
+		burst(1, works, withKey, func(s *Send) { s.NotBefore = time.Now().Add(time.Hour) })(c, submit, second)
+		submit(works, withKey)
+	}, ""},
+	{"a limited burst drains", allWays, afterLimit(DestinationChange{Rate: new(0.5)}, burst(500, works)), ""},
+	{"ten slow jobs in a queue", sendWays, func(c *company, submit func(string, ...func(*Send)), second int) {
+		burst(10, takes(4*time.Minute), inQueue, asLongJob)(c, submit, second)
+		submit(works)
+	}, ""},
+	{"ten slow jobs at a limit", sendWays, afterLimit(DestinationChange{Parallelism: new(1)}, burst(10, takes(4*time.Minute), asLongJob)), ""},
+	{"a quota", allWays, afterLimit(DestinationChange{Quota: &lane.Quota{Limit: 5, Period: time.Minute}}, steady(1, works)), ""},
+	{"a pause", allWays, afterLimit(DestinationChange{Paused: new(true)}, steady(1, works)), ""},
+	{"a paused queue", sendWays, func(c *company, submit func(string, ...func(*Send)), second int) {
+		if second == 0 {
+			_, _, err := c.e.Queues().Change(c.t.Context(), c.a, "jobs", queue.Change{Paused: new(true)}, true)
+			c.check(err)
+		}
+		among(works, 1, inQueue)(c, submit, second)
+	}, ""},
+	{"one job is asked to wait", sendWays[1:], among(`{"status":429}`, once), ""},
+	{"old dead letters are replayed", sendWays[:1], func(c *company, submit func(string, ...func(*Send)), second int) {
+		burst(20, fails, func(s *Send) {
+			s.Policy.MaxAttempts, s.Policy.BaseDelay, s.Policy.Jitter = 4, 30*time.Second, JitterNone
+		})(c, submit, second)
+		submit(works)
+		if second == 400 {
+			_, err := c.e.StartJob(c.t.Context(), c.a, JobReplay, Filter{}, 0)
+			c.check(err)
+		}
+	}, "only dead_letters"},
+	{"some customers are dead", sendWays[:1], func(c *company, _ func(string, ...func(*Send)), second int) {
+		if second == 0 {
+			c.addCustomers(3, "/dead")
+			c.addCustomers(2, "/strict")
+			c.addCustomers(20, "/lenient")
+		}
+		if second%10 == 0 {
+			c.publish("shop", []string{works, `{"refused":"/strict"}`}[second/10%2])
+		}
+	}, ""},
+	{"a deploy of 20 s", allWays, func(c *company, submit func(string, ...func(*Send)), second int) {
+		c.mu.Lock()
+		c.isDown = second >= 60 && second < 80
+		c.mu.Unlock()
+		steady(2, works)(c, submit, second)
+	}, ""},
+}
+
+// Each scene lasts 14 minutes, with a restart or a failover after 9. A failure must have its warning from
+// minute 7 on, except while the new leader watches it anew, and one message in the chat.
+func TestLateWorkIsReportedWhateverItsCause(t *testing.T) {
+	t.Parallel()
+	const warned, interrupted, warnedAgain, end = 7 * 60, 9 * 60, 12 * 60, 14 * 60
+	for i, scene := range lateScenes {
+		for j, way := range scene.ways {
+			for k, event := range []string{"restart", "failover"} {
+				if testing.Short() && (j != i%len(scene.ways) || k != i%2) {
+					continue
+				}
+				t.Run(scene.name+"/"+way.name+"/"+event, func(t *testing.T) {
+					t.Parallel()
+					simulate(t, func(t *testing.T) {
+						c := newCompany(t, event == "failover")
+						submit, want := way.open(c), regexp.MustCompile(scene.want)
+						only, isHealthy := strings.CutPrefix(scene.want, "only ")
+						isHealthy = isHealthy || scene.want == ""
+						for second := range end {
+							if second == interrupted {
+								c.interrupt()
+							}
+							scene.act(c, submit, second)
+							letPass(time.Second)
+							if second%5 != 0 {
+								continue
+							}
+							var lines []string
+							for _, w := range c.warnings() {
+								if w.Kind.Name != only {
+									lines = append(lines, fmt.Sprintf("%s %d: %s [%s]", w.Kind.Name, w.Count, w.Cause, w.Command))
+								}
+							}
+							isDue := !isHealthy && (second >= warned && second < interrupted || second >= warnedAgain)
+							if isHealthy && len(lines) > 0 || isDue && !slices.ContainsFunc(lines, want.MatchString) {
+								t.Fatalf("after %d s, the warnings are %q", second, lines)
+							}
+							if texts := c.messages(); only == "" && len(texts) > 0 || isDue && len(texts) != 1 {
+								t.Fatalf("after %d s, the chat has %q", second, texts)
+							}
+						}
+					})
+				})
+			}
+		}
+	}
+}
+
+// The end of an outage names the present backlog, and the warning of that backlog ends with its retries.
+func TestEndOfAnIncidentIsToldTruly(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		c := newCompany(t, false)
+		submit := asEvent.open(c)
+		run := func(seconds int, isDown bool) {
+			c.mu.Lock()
+			c.isDown = isDown
+			c.mu.Unlock()
+			for range seconds / 5 {
+				submit(works)
+				letPass(5 * time.Second)
+			}
+		}
+		run(30, false)
+		run(55, true)
+		must.Equal(t, "the messages of the first minute", len(c.messages()), 0)
+		run(60, true)
+		run(120, false)
+		texts, pending := c.messages(), c.e.state().PendingOf(c.a)
+		ended := fmt.Sprintf(`^Ended: the warning "Failing" about 127.0.0.1:9 of Payments. %d deliveries wait now. .*--keep-retries`, pending)
+		for i, want := range []string{"^Warning: ", "^Warning: ", "^Recovered: .* accepts deliveries again. \\d+ deliveries wait now", ended} {
+			if len(texts) != 4 || !regexp.MustCompile(want).MatchString(texts[i]) {
+				t.Fatalf("message %d of %q does not match %s", i, texts, want)
+			}
+		}
+	})
+}
+
+func TestLateWarningShowsInItsApplicationAndEndsWithTheWork(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		c := newCompany(t, false)
+		submit := asEvent.open(c)
+		for second := range 7 * 60 {
+			among(fails, once)(c, submit, second)
+			letPass(time.Second)
+		}
+		ofApp := func(app fanout.ID) int {
+			return private.Of(c.e).Conditions.List(condition.Scope{Account: uint64(c.a), Apps: [][20]byte{app}}).Totals[condition.DeliveriesOverdue]
+		}
+		must.Equal(t, "the warnings of the inbox, and of another application", []int{ofApp(c.app), ofApp(fanout.ID{1})}, []int{1, 0})
+		late := c.warnings()[0]
+		must.Equal(t, "the late messages in its health", private.Of(c.e).Customers.OfDestination(uint64(c.a), late.Subject.ID).Health.Late, 1)
+		must.Equal(t, "notices that it accepts deliveries", len(c.conditionsOf(condition.RetriesWaiting)), 0)
+
+		_, err := c.e.StartJob(t.Context(), c.a, JobCancel, Filter{}, 0)
+		c.check(err)
+		letPass(time.Minute)
+		must.Equal(t, "warnings", len(c.warnings()), 0)
+		must.Equal(t, "the last message", c.messages()[1], `Ended: the warning "Deliveries overdue" about 127.0.0.1:9 of Payments. No delivery waits now. See `+"`harepost status`.")
+	})
+}
+
+// The chat refuses the warning at first, so that it would be overtaken by its end.
+func TestEndOfAWarningDoesNotOvertakeIt(t *testing.T) {
+	withClinic(t, func(o *Options) {
+		o.Events.Target = &Target{URL: clinicHost + "/chat", Scheme: "http", Host: "127.0.0.1", Port: 9, URI: "/chat"}
+	}, func(c *clinic) {
+		c.reply("/chat", replyUnavailable)
+		c.reply("/", replyUnavailable)
+		id := c.send("/", 1, nil)
+		letPass(10 * time.Minute)
+		c.reply("/", nil)
+		_, err := c.e.Change(c.t.Context(), c.a, id, &Change{NextAttemptAt: time.Now()})
+		c.check(err)
+		letPass(2 * time.Minute)
+		page, err := c.e.Deliveries(c.t.Context(), OperatorAccount, Filter{Label: "condition.cleared"}, DeliveryID{}, 10)
+		c.check(err)
+		must.Equal(c.t, "the attempts of the end", len(page.Deliveries[0].Attempts), 0)
+	})
+}
+
+func TestPendingOfADestinationIncludesItsQueuesAndKeys(t *testing.T) {
+	withClinic(t, nil, func(c *clinic) {
+		c.reply("/", replyUnavailable)
+		c.send("/", 30, inQueue)
+		last := c.send("/", 1, inQueue)
+		c.send("/", 20, withKey)
+		_, err := c.e.Cancel(c.t.Context(), c.a, last)
+		c.check(err)
+		for range 2 {
+			list, _, err := c.e.Destinations(c.t.Context(), c.a, DestinationQuery{Limit: 10})
+			c.check(err)
+			must.Equal(c.t, "pending at the destination, and in the account", []int64{list[0].Pending, c.e.state().PendingOf(c.a)}, []int64{50, 50})
+			c.restart()
+		}
+	})
+}
+
+func TestThroughputOfURLsWithIDsIsTrue(t *testing.T) {
+	withClinic(t, nil, func(c *clinic) {
+		for i := range 100 {
+			c.send(fmt.Sprint("/orders/", i), 1, nil)
+		}
+		list, _, err := c.e.Destinations(c.t.Context(), c.a, DestinationQuery{Limit: 10})
+		c.check(err)
+		if list[0].Throughput < 0.9 || list[0].Throughput > 1.1 {
+			c.t.Errorf("one attempt a second is shown as %.1f", list[0].Throughput)
+		}
+	})
+}
+
+func TestPausedURLIsListedAsPaused(t *testing.T) {
+	withClinic(t, nil, func(c *clinic) {
+		c.send("/b", 1, nil)
+		c.configure("/a", DestinationChange{Paused: new(true)})
+		c.send("/a", 2, nil)
+		for state, want := range map[DestinationState]string{PausedDestination: clinicHost + "/a true 2", AnyDestination: clinicHost + " false 2"} {
+			list, _, err := c.e.Destinations(c.t.Context(), c.a, DestinationQuery{State: state, Limit: 10, URLs: true})
+			c.check(err)
+			must.Equal(c.t, "the list", fmt.Sprint(len(list), " ", list[0].Name, " ", list[0].Paused, " ", list[0].Pending), "1 "+want)
+		}
+	})
+}
