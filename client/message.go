@@ -15,7 +15,7 @@ import (
 // A NewMessage is an event for the endpoints of one application. EventType and Payload are required.
 type NewMessage struct {
 	EventType string `json:"eventType"`
-	Payload   any    `json:"payload"` // must encode as a JSON object
+	Payload   any    `json:"payload"` // must encode as a JSON object, or be an io.Reader of one
 
 	// EventID is your own id for the event, by which calls can name the message. A second message
 	// with it gets ErrConflict.
@@ -66,6 +66,11 @@ func (c *Client) SendMessage(ctx context.Context, app string, m NewMessage) (Mes
 	}
 	if !sendable(m.IdempotencyKey) {
 		return Message{}, fmt.Errorf("client: the idempotency key %q has a control character", m.IdempotencyKey)
+	}
+	if content, isReader, err := readAll(m.Payload); err != nil {
+		return Message{}, fmt.Errorf("client: read the payload: %w", err)
+	} else if isReader {
+		m.Payload = json.RawMessage(content)
 	}
 	in := struct {
 		NewMessage

@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"net/http"
 	"reflect"
@@ -24,10 +25,11 @@ type Send struct {
 	Method  string            `json:"method,omitempty"` // default POST
 	Headers map[string]string `json:"headers,omitempty"`
 
-	// Body is the request body. A string or []byte is delivered byte for byte. Any other value is
-	// encoded by encoding/json and gets a JSON Content-Type unless Headers has one. A named string
-	// type or a *string is therefore delivered in quotes, and a json.RawMessage is compacted. nil,
-	// or a value that encodes as null, gives an empty body.
+	// Body is the request body. A string, a []byte or the content of an io.Reader is delivered byte
+	// for byte. A reader is read to its end once, before the first try, and is not closed. Any other
+	// value is encoded by encoding/json and gets a JSON Content-Type unless Headers has one. A named
+	// string type or a *string is therefore delivered in quotes, and a json.RawMessage is compacted.
+	// nil, or a value that encodes as null, gives an empty body.
 	Body any `json:"body,omitempty"`
 
 	Delivery       *Policy         `json:"delivery,omitempty"`
@@ -110,7 +112,12 @@ func (s Send) MarshalJSON() ([]byte, error) {
 		plain
 		BodyEncoding string `json:"body_encoding,omitempty"`
 	}{plain: plain(s)}
-	var err error
+	content, isReader, err := readAll(s.Body)
+	if err != nil {
+		return nil, err
+	} else if isReader {
+		s.Body = content
+	}
 	switch body := s.Body.(type) {
 	case nil:
 	case string:
@@ -132,6 +139,22 @@ func (s Send) MarshalJSON() ([]byte, error) {
 		return nil, err
 	}
 	return apicall.Encode(p)
+}
+
+// readAll returns the content of a reader, which encoding/json would turn into {}. A reader with a
+// JSON encoding of its own does not count as one.
+func readAll(value any) (content []byte, isReader bool, err error) {
+	switch r := value.(type) {
+	case json.Marshaler, encoding.TextMarshaler:
+	case bytes.Buffer:
+		return r.Bytes(), true, nil
+	case io.Reader:
+		if v := reflect.ValueOf(r); v.Kind() != reflect.Pointer || !v.IsNil() {
+			content, err = io.ReadAll(r)
+			return content, true, err
+		}
+	}
+	return nil, false, nil
 }
 
 // textBody returns the API fields body and body_encoding for a verbatim body. It uses base64 for

@@ -1,11 +1,17 @@
 package client_test
 
 import (
+	"bytes"
 	"encoding/hex"
 	"encoding/json"
+	"errors"
+	"io"
+	"strings"
 	"testing"
+	"testing/iotest"
 
 	"github.com/harepost/harepost/client"
+	"github.com/harepost/harepost/test/must"
 )
 
 func TestSendEncodesDocumentedFields(t *testing.T) {
@@ -58,6 +64,10 @@ func TestSendPreservesBodies(t *testing.T) {
 	check("", `""`)
 	check("a\x00é\"", `"a\u0000é\""`)
 	check([]byte("text"), `"text"`) // not base64
+	check(bytes.NewBufferString("text"), `"text"`)
+	check(*bytes.NewBufferString("text"), `"text"`)
+	check(strings.NewReader(`{"a": 1}`), `"{\"a\": 1}"`)
+	check((*bytes.Buffer)(nil), "null")
 	check([]int{1, 2}, `[1,2]`)
 	check(json.RawMessage(`{"a": 1}`), `{"a":1}`)
 	check(json.RawMessage(nil), "")
@@ -67,6 +77,20 @@ func TestSendPreservesBodies(t *testing.T) {
 			t.Errorf("bytes that are not text are sent as %s, %v", b, err)
 		}
 	}
+}
+
+func TestReaderIsReadOnceForAllTries(t *testing.T) {
+	s := serve(t, response{503, "", `{"error":"overloaded"}`}, response{202, "", `{"queue_id":"hr_1"}`}, response{202, "", `{"id":"msg_1"}`})
+	c := s.client(client.Options{Retries: 1})
+	_, err := c.Send(t.Context(), client.Send{Target: "t", Body: strings.NewReader("text"), IdempotencyKey: "k"})
+	must.NoError(t, err)
+	_, err = c.SendMessage(t.Context(), "shop", client.NewMessage{EventType: "a", Payload: strings.NewReader(`{"b":1}`)})
+	must.NoError(t, err)
+	send := request{"POST /v1/send", key, `{"target":"t","body":"text","idempotency_key":"k"}`}
+	s.wants(send, send, request{"POST /api/v1/app/shop/msg?with_content=false", key, `{"eventType":"a","payload":{"b":1}}`})
+
+	_, err = c.Send(t.Context(), client.Send{Target: "t", Body: iotest.ErrReader(io.ErrUnexpectedEOF)})
+	must.Equal(t, "the reader's error is returned", errors.Is(err, io.ErrUnexpectedEOF), true)
 }
 
 type (
