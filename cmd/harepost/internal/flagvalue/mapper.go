@@ -52,7 +52,8 @@ type settingMapper struct {
 	command *kong.Node
 	flag    *kong.Flag
 	isBool  bool
-	isTrial bool // see Try
+	isTrial bool   // see Try
+	earlier string // the value of the flag's last occurrence; see checkRepeat
 }
 
 // Try returns the error that kong's mapper has for a value that may be overridden. It prints no warning.
@@ -79,6 +80,9 @@ func (m *settingMapper) Decode(ctx *kong.DecodeContext, target reflect.Value) er
 	value, err := m.read(text)
 	if clean := cleanerOf(m.flag); clean != nil && err == nil {
 		value, err = clean(value)
+	}
+	if err == nil {
+		err = m.checkRepeat(value)
 	}
 	if err != nil {
 		return err
