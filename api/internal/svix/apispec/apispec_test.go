@@ -273,3 +273,17 @@ func FuzzEventTypes(f *testing.F) {
 		}
 	})
 }
+
+func TestListIsRefusedBeforeItIsParsed(t *testing.T) {
+	pairs := "[" + strings.Repeat(`"a":b,`, 600_000) + "]"
+	for _, text := range []string{pairs, "\ufeff# a comment\n--- " + pairs, "- " + pairs, " [" + strings.Repeat("1,", 999_000) + "1]"} {
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		_, err := EventTypes([]byte(text))
+		runtime.ReadMemStats(&after)
+		if used := after.TotalAlloc - before.TotalAlloc; err != errList || used > 32<<20 {
+			t.Errorf("%.20q: %v, after %d bytes", text, err, used)
+		}
+	}
+	mustRead(t, "# [a]\n---\n-x: 1\nwebhooks: {a: {post: {}}}")
+}

@@ -31,7 +31,16 @@ type document struct {
 // jsonStart tells JSON from YAML. Broken JSON must not be tried as YAML, which could misread it.
 var jsonStart = regexp.MustCompile(`^\s*(\{\s*["}/]|/[/*])`)
 
+// listStart matches a document that is a list, in JSON or YAML. It has no webhooks, and the YAML library
+// would take 1 KB of memory for each of its values before that is known.
+var listStart = regexp.MustCompile(`^(?:\s|[#%].*\n|---\s)*(?:\[|-\s)`)
+
+var errList = errors.New("the document is a list: give an OpenAPI document, which has webhooks or x-webhooks at its top level")
+
 func parse(text []byte) (d *document, err error) {
+	if listStart.Match(text) {
+		return nil, errList
+	}
 	d = &document{named: make(map[string]*value)}
 	if jsonStart.Match(text) {
 		d.root, err = d.parseJSON(text)

@@ -14,6 +14,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 )
 
 // Limits on the schemas of one event type, as in Svix's server. They bound the time for a check.
@@ -21,6 +22,11 @@ const (
 	MaxBytes = 2 << 20
 	MaxDepth = 128
 )
+
+// A decoded schema can take fifty times its size, so only one above largeBytes is checked at a time.
+const largeBytes = 32 << 10
+
+var checkingLarge sync.Mutex
 
 // A draft is the number or the year of a version of JSON Schema.
 type draft int
@@ -40,6 +46,10 @@ var drafts = map[string]draft{"draft-04": 4, "draft-06": 6, "draft-07": 7, "2019
 // Check returns an error, with the place and the rule, unless raw is a valid schema: by draft 7,
 // as which Svix reads every schema, or by the draft that it declares. The caller must bound its depth.
 func Check(raw []byte) error {
+	if len(raw) > largeBytes {
+		checkingLarge.Lock()
+		defer checkingLarge.Unlock()
+	}
 	var value any // with float64: exact arithmetic on a number such as 1e999999 would be slow
 	if err := json.Unmarshal(raw, &value); err != nil {
 		return err
