@@ -80,3 +80,19 @@ func TestDomains(t *testing.T) {
 	s.do("GET", "/v1/domains/your-app.com", key, "").refused(404)
 	s.do("POST", "/v1/send", key, `{"target":"https://your-app.com/x"}`).refused(403)
 }
+
+func TestDomainVerificationSaysWhatIsWrongWithTheRecord(t *testing.T) {
+	t.Parallel()
+	s := startServer(t, Options{}, nil)
+	const domain, name = `{"domain":"hooks.your-app.com"}`, "_harepost-challenge.hooks.your-app.com"
+	key := s.account()
+	value := s.do("POST", "/v1/domains", key, domain).want(201)["record"].(map[string]any)["value"].(string)
+	verify := func() *response { return s.do("POST", "/v1/domains/verify", key, domain) }
+	verify().refused(409, "has no TXT record yet", "enter only _harepost-challenge")
+	s.setName(name, "TXT", "harepost-verify=old")
+	verify().refused(409, "has a TXT record with another value: set it to "+value)
+	s.setName(name+".your-app.com", "TXT", value)
+	verify().refused(409, `change its name to _harepost-challenge.hooks"`)
+	s.setName(name, "TXT", `"`+value+`"`)
+	verify().want(200)
+}

@@ -88,7 +88,7 @@ func (c *domainsVerifyCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 				return err
 			}
 		}
-		return exit.With(exit.Temporary, fmt.Errorf("%s is still pending: %w; DNS changes can take a few minutes, so try again later", c.Domain, e))
+		return exit.With(exit.Temporary, fmt.Errorf("%s is still pending: %w", c.Domain, e))
 	}
 	return err
 }

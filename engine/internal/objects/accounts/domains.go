@@ -71,13 +71,8 @@ func (s *Service) VerifyDomain(ctx context.Context, a account.ID, name string) (
 		return account.Domain{}, err
 	}
 	// The lookup may be slow, so it runs without the lock.
-	records, err := s.opts.LookupTXT(ctx, ChallengeLabel+name)
-	if err != nil {
-		return account.Domain{}, &DomainPendingError{Domain: d, Detail: lookupDetail(name, err)}
-	}
-	if !slices.ContainsFunc(records, func(r string) bool { return strings.TrimSpace(r) == ChallengePrefix+d.Token }) {
-		return account.Domain{}, &DomainPendingError{Domain: d, Detail: fmt.Sprintf(
-			"%s%s has %d TXT records, none of them %s%s", ChallengeLabel, name, len(records), ChallengePrefix, d.Token)}
+	if detail := s.checkRecord(ctx, &d); detail != "" {
+		return account.Domain{}, &DomainPendingError{Domain: d, Detail: detail}
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -96,13 +91,38 @@ func (s *Service) VerifyDomain(ctx context.Context, a account.ID, name string) (
 	return current, nil
 }
 
+// checkRecord returns why a domain's TXT record is not as it must be and what to do, or "".
+func (s *Service) checkRecord(ctx context.Context, d *account.Domain) (detail string) {
+	name, value := ChallengeLabel+d.Name, ChallengePrefix+d.Token
+	isRight := func(record string) bool { return strings.Trim(record, " \t\r\n\"'") == value } // some providers store the quotes
+	records, err := s.opts.LookupTXT(ctx, name)
+	lookup, _ := errors.AsType[*transport.LookupError](err)
+	switch {
+	case err != nil && (lookup == nil || !lookup.NotFound):
+		return lookupDetail(d.Name, err)
+	case slices.ContainsFunc(records, isRight):
+		return ""
+	}
+	// A provider that takes names relative to its zone appends the zone to a full name. The zone
+	// nearly always has two or three labels.
+	labels := strings.Split(d.Name, ".")
+	for n := 2; n <= min(3, len(labels)); n++ {
+		zone := "." + strings.Join(labels[len(labels)-n:], ".")
+		if misplaced, _ := s.opts.LookupTXT(ctx, name+zone); slices.ContainsFunc(misplaced, isRight) {
+			return fmt.Sprintf("the record is at %s, because the DNS provider has appended the domain: change its name to %s", name+zone, strings.TrimSuffix(name, zone))
+		}
+	}
+	if len(records) > 0 {
+		return fmt.Sprintf("%s has a TXT record with another value: set it to %s, and wait until the old one has expired", name, value)
+	}
+	return fmt.Sprintf("%s has no TXT record yet; DNS changes can take a few minutes, so try again later. If the DNS provider appends %s to names, enter only %s",
+		name, d.Name, strings.TrimSuffix(ChallengeLabel, "."))
+}
+
 // lookupDetail explains a failed lookup to the customer. It omits the name server's address, which
 // would reveal the operator's network.
 func lookupDetail(name string, err error) string {
 	if lookup, ok := errors.AsType[*transport.LookupError](err); ok {
-		if lookup.NotFound {
-			return fmt.Sprintf("%s%s has no TXT record yet", ChallengeLabel, name)
-		}
 		err = lookup.Err
 	}
 	reason := err.Error()
@@ -112,7 +132,7 @@ func lookupDetail(name string, err error) string {
 			reason = "no name server answered in time"
 		}
 	}
-	return fmt.Sprintf("looking up %s%s failed: %s", ChallengeLabel, name, reason)
+	return fmt.Sprintf("looking up %s%s failed: %s; try again later", ChallengeLabel, name, reason)
 }
 
 // DeleteDomain removes a domain.

@@ -60,6 +60,7 @@ async function verify({ domain, record }) {
     { title: `Verify ${domain}`, submit: "Verify now", dismiss: "Later", onSubmit },
     h("p", {}, "Publish this TXT record in the domain's DNS. It can take minutes to appear."),
     part("Record name", record.name),
+    h("p", {}, `If your DNS provider appends ${domain} to names, enter only ${record.name.split(".")[0]}.`),
     part("Record value", record.value));
   if (verified) toast(`${domain} is verified.`);
   await reload();
