@@ -85,7 +85,7 @@
 //     browser.
 //   - Bulk operations require a filter, where {} matches everything. An unknown, null, empty or
 //     repeated field is a 400; otherwise a misspelled dry_run would purge. DELETE /v1/dead-letters
-//     takes its filter from the query, refuses a body, and needs all=true to delete everything. The
+//     takes its filter from the query, refuses one in a body, and needs all=true to delete everything. The
 //     body [] never selects anything, although it means {} elsewhere.
 //   - All bulk jobs are listed at /v1/jobs, and replay jobs also at /v1/replays. A job skips deliveries
 //     that were accepted after the job started, and the job's filter shows that cutoff time.

@@ -143,6 +143,9 @@ func handleLocally(c *web.Call) error {
 	if err := c.Authenticate(); err != nil {
 		return err
 	}
+	if err := c.CheckDryRun(); err != nil {
+		return err
+	}
 	return c.Route.Handle(c)
 }
 

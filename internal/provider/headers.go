@@ -132,6 +132,22 @@ func (r *request) isHopByHop(name, connection string) bool {
 // secretWords mark the headers of senders that have no row. A refused request often comes from one.
 var secretWords = []string{"auth", "token", "secret", "signature", "hmac", "api-key", "apikey", "password"}
 
+func hasSecretWord(name string) bool {
+	lower := strings.ToLower(name)
+	return slices.ContainsFunc(secretWords, func(word string) bool { return strings.Contains(lower, word) })
+}
+
+// MaskSecrets returns the stored headers of an accepted request, without the values that Masked would hide.
+func MaskSecrets(headers []Header) []Header {
+	shown := slices.Clone(headers)
+	for i, h := range shown {
+		if hasSecretWord(h.Name) && h.Name != bareTokenHeader {
+			shown[i].Value = mask
+		}
+	}
+	return shown
+}
+
 // Masked returns what the owner is shown of a refused request.
 func (p *Provider) Masked(in *Incoming) Request {
 	shown := Request{Method: in.Method}
@@ -142,7 +158,7 @@ func (p *Provider) Masked(in *Incoming) Request {
 		case !isLegal(h) || strings.Contains(lower, "cookie"):
 		case strings.EqualFold(h.Name, p.TimestampHeader):
 			shown.Headers = append(shown.Headers, h)
-		case p.isCredential(h.Name) || slices.ContainsFunc(secretWords, func(word string) bool { return strings.Contains(lower, word) }):
+		case p.isCredential(h.Name) || hasSecretWord(h.Name):
 			shown.Headers = append(shown.Headers, Header{h.Name, mask})
 		case isStandard || lower == "content-type" || !classify(h.Name).isDropped:
 			shown.Headers = append(shown.Headers, h)

@@ -1,6 +1,7 @@
 package fields
 
 import (
+	"bytes"
 	"iter"
 	"slices"
 	"strings"
@@ -80,6 +81,20 @@ func (o *Object) findAnyCase(name string, f *Field) {
 		}
 		found = true
 	}
+}
+
+// IgnoredTwin returns a warning if the object has both names of a field, with different values, so that Field
+// ignores one. A client that writes back what it has read may have changed just that one.
+func (o *Object) IgnoredTwin(name, twin string) (warning string) {
+	used, ignored := o.Field(name), o.Field(twin)
+	if !used.Given() {
+		used, ignored = ignored, used
+	}
+	withoutSpace := func(f Field) []byte { return bytes.Join(bytes.Fields(f.Raw), nil) }
+	if !used.Given() || !ignored.Present() || bytes.Equal(withoutSpace(used), withoutSpace(ignored)) {
+		return ""
+	}
+	return ignored.name + " is ignored, because " + used.name + " has another value: change both, or leave one out"
 }
 
 // Has reports whether any of the names is present, even as null. A patch changes only such fields.

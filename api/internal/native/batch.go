@@ -120,6 +120,7 @@ type refusedSendJSON struct {
 func (h *Handlers) appendBatchResult(b []byte, c *web.Call, item *batchItem, result *engine.SendResult) []byte {
 	if result.Err == nil {
 		warnOfWithholding(&item.send, &item.warnings)
+		h.Sends.WarnOfFutileSend(c.Account, &item.send, result.Receipt, &item.warnings)
 		h.Sends.WarnOfReusedKey(c.Account, &item.send, result.Receipt, &item.warnings)
 		b = sendreq.AppendReceipt(b, item.send.IdempotencyKey, result.Receipt, &item.warnings)
 		return b[:len(b)-1] // drop the newline

@@ -19,8 +19,7 @@ type bulkRequest struct {
 	kind    engine.JobKind
 	filter  filter
 	given   bool // the query has a filter
-	dryRun  bool
-	rate    int // deliveries per second; 0 means unlimited
+	rate    int  // deliveries per second; 0 means unlimited
 	allDead bool
 	change  []byte // of that kind, still as JSON
 }
@@ -84,7 +83,7 @@ func (k *bulkRequest) read(in *fields.Body) error {
 		k.change = refuseNull(in.Field("change"), "an object").RawObject()
 	}
 	k.readFilter(in)
-	k.dryRun = refuseNull(in.Field("dry_run"), "true or false").Bool()
+	checkDryRunFields(in)
 	k.rate = in.Field("rate_per_second").Int(1, MaxRatePerSecond)
 	if unknown := in.Unread(); len(unknown) > 0 {
 		in.Check(unknownField(unknown[0], allowed))
@@ -93,6 +92,13 @@ func (k *bulkRequest) read(in *fields.Body) error {
 		in.Check(problem.Missing("filter", anyFilter))
 	}
 	return in.Err()
+}
+
+// checkDryRunFields validates the fields that web.Call.AsksDryRun reads.
+func checkDryRunFields(in *fields.Body) {
+	for _, name := range web.DryRunNames {
+		refuseNull(in.Field(name), "true or false").Bool()
+	}
 }
 
 const anyFilter = "an object; {} matches everything"
@@ -129,7 +135,10 @@ func (k *bulkRequest) setRate(n int64) error {
 // parseQuery parses a purge request. Its filter is in the query, because a proxy may drop the body
 // of a DELETE.
 func (k *bulkRequest) parseQuery(c *web.Call) error {
-	if len(c.HTTP.PostBody()) > 0 {
+	in := c.OptionalBody()
+	checkDryRunFields(in)
+	isOnlyDryRun := in.Has(web.DryRunNames...) && len(in.Unread()) == 0 && in.Err() == nil
+	if len(c.HTTP.PostBody()) > 0 && !isOnlyDryRun {
 		return &problem.Problem{
 			Status:  fasthttp.StatusBadRequest,
 			Message: "request has a body",
@@ -163,8 +172,8 @@ func (k *bulkRequest) setParameter(name, value string) (err error) {
 	switch name {
 	case "all":
 		k.allDead, err = parseBool(name, value)
-	case "dry_run":
-		k.dryRun, err = parseBool(name, value)
+	case "dry_run", "dryRun":
+		_, err = parseBool(name, value)
 	case "rate_per_second":
 		n, err := strconv.ParseInt(value, 10, 64)
 		if err != nil {

@@ -70,7 +70,7 @@ func (h *Handlers) changeDeliveries(c *web.Call) error {
 	if err := h.warnOfSchedules(c.Account, change, warnings); err != nil {
 		return err
 	}
-	if k.dryRun {
+	if c.AsksDryRun() {
 		c.Reads = true
 		n, err := h.Engine.CountChanges(h.Context, c.Account, k.filter.Filter, change)
 		if err != nil {

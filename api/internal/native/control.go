@@ -93,7 +93,7 @@ func (h *Handlers) startJob(c *web.Call, k *bulkRequest) error {
 	if err := h.resolve(&k.filter, c.Account); err != nil {
 		return err
 	}
-	if k.dryRun {
+	if c.AsksDryRun() {
 		c.Reads = true
 		n, err := h.Engine.CountMatching(h.Context, c.Account, k.kind, k.filter.Filter)
 		if err != nil {

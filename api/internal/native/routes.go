@@ -15,7 +15,7 @@ func (h *Handlers) routes() []web.Route {
 			Params: []string{"IdempotencyHeader"}, In: "Send", Out: web.Out(202, "Receipt", "Accepted: the send is durable. It is not delivered yet."),
 			Responses: []string{"Forbidden", "UpgradeNodes", "RateLimited", "StorageFull"},
 		}},
-		{Method: "POST", Path: batchPath, Access: Account, Scope: web.Send, Handle: h.sendBatch, Around: web.ReserveForwardedBatch, Doc: web.Doc{
+		{Method: "POST", Path: batchPath, Access: Account, Scope: web.Send, Handle: h.sendBatch, Flags: web.Bulk, Around: web.ReserveForwardedBatch, Doc: web.Doc{
 			ID: "sendBatch", Tag: "Deliveries", Summary: "Queue many requests for delivery",
 			Description: "Accepts up to 10,000 sends and 16 MiB, as a JSON array or as one send per line. A refused send does not affect the others. All " +
 				"accepted sends are durable before the response. If the server is overloaded and accepts none, the response is 503 and you can " +
@@ -60,7 +60,7 @@ func (h *Handlers) routes() []web.Route {
 				"key can still delay it. An attempt in flight counts as this one. No request body is required.",
 			OptionalIn: "Run", Out: web.Out(202, "Delivery", "The delivery is due."), Responses: []string{"Unchangeable"},
 		}},
-		{Method: "POST", Path: "/v1/deliveries/change", Access: Account, Scope: web.Support, Handle: h.changeDeliveries, Doc: web.Doc{
+		{Method: "POST", Path: "/v1/deliveries/change", Access: Account, Scope: web.Support, Handle: h.changeDeliveries, Flags: web.DryRun, Doc: web.Doc{
 			ID: "changeDeliveries", Tag: "Dead letters and control", Summary: "Change pending deliveries by filter",
 			Description: "Starts a job that changes every queued or retrying delivery that matches the filter, and with replay also the dead letters. It " +
 				"skips the deliveries that the change does not fit. The scopes are the same as for one delivery.",
@@ -68,7 +68,7 @@ func (h *Handlers) routes() []web.Route {
 			Out:       web.Out(200, "DryRun", "With dry_run: how many deliveries match, and how many would be skipped.").Or(202, "Job", "The job has started. It resumes after a restart."),
 			Responses: []string{"Forbidden", "UpgradeNodes", "StorageFull"},
 		}},
-		{Method: "POST", Path: "/v1/deliveries/cancel", Access: Account, Scope: web.Full, Handle: h.CancelDeliveries, Doc: web.Doc{
+		{Method: "POST", Path: "/v1/deliveries/cancel", Access: Account, Scope: web.Full, Handle: h.CancelDeliveries, Flags: web.DryRun, Doc: web.Doc{
 			ID: "cancelDeliveries", Tag: "Dead letters and control", Summary: "Cancel pending deliveries by filter",
 			Description: "Starts a job that cancels every queued or retrying delivery that matches the filter.",
 			In:          "Bulk",
@@ -93,7 +93,7 @@ func (h *Handlers) routes() []web.Route {
 			Description: "Lists deliveries with the status `dead_letter` or `rejected`. They are kept with their payloads until retention or a purge removes them.",
 			Params:      withFilters("Limit", "Cursor", "DeadStatus"), Out: web.Out(200, "DeliveryPage", "A page of results"),
 		}},
-		{Method: "DELETE", Path: "/v1/dead-letters", Access: Account, Scope: web.Full, Handle: h.PurgeDeadLetters, Doc: web.Doc{
+		{Method: "DELETE", Path: "/v1/dead-letters", Access: Account, Scope: web.Full, Handle: h.PurgeDeadLetters, Flags: web.DryRun, Doc: web.Doc{
 			ID: "purgeDeadLetters", Tag: "Dead letters and control", Summary: "Remove dead letters by filter",
 			Description: "Requires either a filter or `all=true`. To prevent accidental purges, an unknown, empty or repeated parameter returns 400, and so " +
 				"does a request body.",
@@ -101,7 +101,7 @@ func (h *Handlers) routes() []web.Route {
 			Out:       web.Out(200, "DryRun", "With dry_run: the number of matching deliveries.").Or(202, "Job", "The job has started. It resumes after a restart."),
 			Responses: []string{"UpgradeNodes"},
 		}},
-		{Method: "POST", Path: "/v1/dead-letters/replay", Access: Account, Scope: web.Support, Handle: h.ReplayDeadLetters, Doc: web.Doc{
+		{Method: "POST", Path: "/v1/dead-letters/replay", Access: Account, Scope: web.Support, Handle: h.ReplayDeadLetters, Flags: web.DryRun, Doc: web.Doc{
 			ID: "replayDeadLetters", Tag: "Dead letters and control", Summary: "Replay dead letters by filter",
 			Description: "Starts a job that requeues every matching dead letter, as POST /v1/deliveries/{id}/replay does for a single delivery.",
 			In:          "Bulk",
@@ -279,7 +279,7 @@ func (h *Handlers) routes() []web.Route {
 			Description: "A lower parallelism takes effect as the active deliveries finish.",
 			In:          "QueueChange", Out: web.Out(200, "Queue", "The queue"),
 		}},
-		{Method: "DELETE", Path: "/v1/queues/{name}", Access: Account, Scope: web.Full, Handle: h.deleteQueue, Doc: web.Doc{
+		{Method: "DELETE", Path: "/v1/queues/{name}", Access: Account, Scope: web.Full, Handle: h.deleteQueue, Flags: web.Bulk, Doc: web.Doc{
 			ID: "deleteQueue", Tag: "Queues", Summary: "Delete a queue",
 			Description: "With cancel, a job cancels the pending deliveries first, and continues if the call is interrupted. Finished deliveries are kept. " +
 				"A later send or replay creates the queue again, with the default settings.",
@@ -430,7 +430,7 @@ func (h *Handlers) routes() []web.Route {
 			Description: "Omitted fields are unchanged. A suspension takes effect with the next request.",
 			In:          "AccountChange", Out: web.Out(200, "Account", "The updated account"), Responses: []string{"UpgradeNodes"},
 		}},
-		{Method: "DELETE", Path: "/v1/accounts/{id}", Access: Admin, Scope: web.Full, Handle: h.DeleteAccount, Doc: web.Doc{
+		{Method: "DELETE", Path: "/v1/accounts/{id}", Access: Admin, Scope: web.Full, Handle: h.DeleteAccount, Flags: web.Bulk, Doc: web.Doc{
 			ID: "deleteAccount", Tag: "Accounts", Summary: "Delete an account with its data",
 			Description: "Also deletes the account's keys, domains and deliveries. This cannot be undone.",
 			Out:         web.Out(204, "", "The account's keys stop working immediately. Its data is deleted in the background."),
@@ -446,12 +446,12 @@ func (h *Handlers) routes() []web.Route {
 				"is down returns 503.",
 			Params: []string{"Limit", "RefusedCursor"}, Out: web.Out(200, "RefusedPage", "A page of refused requests"),
 		}},
-		{Method: "DELETE", Path: "/v1/sources/{name}/refused", Access: Admin, Scope: web.Full, Handle: h.changeRefused(audit.SourcePurged, (*source.Source).Purge), Doc: web.Doc{
+		{Method: "DELETE", Path: "/v1/sources/{name}/refused", Access: Admin, Scope: web.Full, Handle: h.changeRefused(audit.SourcePurged, (*source.Source).Purge), Flags: web.Bulk, Doc: web.Doc{
 			ID: "purgeRefused", Tag: "Sources", Summary: "Delete all refused requests",
 			Description: "They cannot be restored.",
 			Out:         web.Out(200, "RefusedCount", "The number of deleted requests"),
 		}},
-		{Method: "POST", Path: "/v1/sources/{name}/refused/retry", Access: Admin, Scope: web.Full, Handle: h.changeRefused(audit.SourceRetried, (*source.Source).Retry), Doc: web.Doc{
+		{Method: "POST", Path: "/v1/sources/{name}/refused/retry", Access: Admin, Scope: web.Full, Handle: h.changeRefused(audit.SourceRetried, (*source.Source).Retry), Flags: web.Bulk, Doc: web.Doc{
 			ID: "retryRefused", Tag: "Sources", Summary: "Offer all refused requests again",
 			Description: "A request whose cause is not fixed is refused again.",
 			Out:         web.Out(200, "RefusedCount", "The number of offered requests"),

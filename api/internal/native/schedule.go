@@ -79,6 +79,9 @@ func (h *Handlers) storeSchedule(c *web.Call, id string, whole bool) error {
 	if !whole { // a PUT may create a copy of another schedule
 		in.Warn(in.Field("id").Fixed(id))
 	}
+	if c.HTTP.IsPost() && len(c.HTTP.Request.Header.Peek(web.HeaderIdempotencyKey)) > 0 {
+		in.Warn("Idempotency-Key is ignored here, so a retry makes a second schedule: choose the schedule's id, with PUT /v1/schedules/{id}")
+	}
 	if size := in.Field("body_bytes"); size.Given() && string(size.Raw) != "0" && q.send != nil && !bytes.Contains(q.send, []byte(`"body"`)) {
 		in.Warn("the schedule now sends no body: its send was replaced by one that was read from the API, which shows neither body nor headers")
 	}
@@ -120,6 +123,9 @@ func (h *Handlers) storeSchedule(c *web.Call, id string, whole bool) error {
 	s, created, err := h.Engine.Schedules().Update(c.Context, c.Account, id, whole, func(s *engine.ScheduleSettings) error {
 		if send != nil && s.Send.QStash.Enabled {
 			w.Warn("the schedule came from /v2, and its runs no longer have QStash's headers, signature and redaction; send_change keeps them")
+		}
+		if send != nil {
+			sendreq.KeepMasked(&s.Send, send, w)
 		}
 		if whole {
 			*s = engine.ScheduleSettings{Paused: s.Paused}

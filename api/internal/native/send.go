@@ -33,6 +33,7 @@ func (h *Handlers) send(c *web.Call) error {
 	if err != nil {
 		return err
 	}
+	h.Sends.WarnOfFutileSend(c.Account, &r.Send, receipt, &r.Warnings)
 	h.Sends.WarnOfReusedKey(c.Account, &r.Send, receipt, &r.Warnings)
 	c.BatchResponse()
 	jsonenc.WriteAppended(c.HTTP, fasthttp.StatusAccepted, func(b []byte) []byte { return sendreq.AppendReceipt(b, r.Send.IdempotencyKey, receipt, &r.Warnings) })

@@ -46,7 +46,16 @@ func Body(body []byte, p *engine.Params) []byte {
 	return body
 }
 
-func redacted(value []byte) []byte { return fmt.Appendf(nil, "REDACTED:%x", sha256.Sum256(value)) }
+const redactedPrefix = "REDACTED:"
+
+func redacted(value []byte) []byte {
+	return fmt.Appendf(nil, redactedPrefix+"%x", sha256.Sum256(value))
+}
+
+// IsMask reports whether a header's value is one that Headers shows in place of the real one.
+func IsMask(value string) bool {
+	return value == weburl.Masked || len(value) == len(redactedPrefix)+2*sha256.Size && strings.HasPrefix(value, redactedPrefix)
+}
 
 // maxRedactionBytes bounds the list of redacted fields, which is stored with each delivery.
 const maxRedactionBytes = 1024

@@ -10,6 +10,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"github.com/harepost/harepost/api/internal/jsondec"
 	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/api/internal/sendreq"
@@ -39,7 +40,7 @@ func (a *API) publishToGroup(c *web.Call, s *engine.Send) error {
 	if err := b.add(s); err != nil {
 		return err
 	}
-	if err := b.send(); err != nil {
+	if err := a.sendBatch(&b); err != nil {
 		return err
 	}
 	if failed := b.failures(); len(failed) > 0 && !b.hasAccepted() {
@@ -82,7 +83,7 @@ func (a *API) publishBatch(c *web.Call) error {
 			return sendreq.BatchTooLong(a.BatchSends)
 		}
 	}
-	if err := b.send(); err != nil {
+	if err := a.sendBatch(&b); err != nil {
 		return err
 	}
 	if failed := b.failures(); len(failed) > 0 && !b.hasAccepted() {
@@ -167,13 +168,23 @@ func (b *batch) add(s *engine.Send) error {
 	return nil
 }
 
-// send fills b.results, or returns an error if the batch fails as a whole.
-func (b *batch) send() error {
+// sendBatch fills b.results, or returns an error if the batch fails as a whole.
+func (a *API) sendBatch(b *batch) error {
 	if err := b.call.ReserveResponse(web.BatchResultBytes * max(len(b.sends), len(b.items))); err != nil {
 		return err
 	}
 	b.results = make([]engine.SendResult, len(b.sends))
-	return b.call.SendBatch(b.sends, b.results)
+	if err := b.call.SendBatch(b.sends, b.results); err != nil {
+		return err
+	}
+	w := jsondec.Warnings{Limit: 1}
+	for i, r := range b.results {
+		if r.Err == nil && len(w.List) == 0 {
+			a.Sends.WarnOfFutileSend(b.call.Account, b.sends[i], r.Receipt, &w)
+		}
+	}
+	warnOfFirst(b.call, &w)
+	return nil
 }
 
 func (b *batch) hasAccepted() bool {

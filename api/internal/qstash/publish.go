@@ -3,6 +3,7 @@ package qstash
 import (
 	"github.com/valyala/fasthttp"
 
+	"github.com/harepost/harepost/api/internal/jsondec"
 	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine"
@@ -30,6 +31,9 @@ func (a *API) publishTo(c *web.Call, queue string) error {
 	if err != nil {
 		return err
 	}
+	w := jsondec.Warnings{Limit: 1}
+	a.Sends.WarnOfFutileSend(c.Account, &d.Send, receipt, &w)
+	warnOfFirst(c, &w)
 	status := fasthttp.StatusOK
 	if receipt.Duplicate {
 		status = fasthttp.StatusAccepted
@@ -37,6 +41,13 @@ func (a *API) publishTo(c *web.Call, queue string) error {
 	c.BatchResponse()
 	jsonenc.WriteAppended(c.HTTP, status, func(b []byte) []byte { return appendReceipt(b, receipt, "") })
 	return nil
+}
+
+// warnOfFirst puts a warning into a header, because the responses of /v2 have no field for it.
+func warnOfFirst(c *web.Call, w *jsondec.Warnings) {
+	if len(w.List) > 0 {
+		c.Warn(w.List[0])
+	}
 }
 
 // appendReceipt appends the response to an accepted message. url is set for a group's endpoint.

@@ -6,6 +6,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"github.com/harepost/harepost/api/internal/jsondec"
 	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/api/internal/sendreq"
@@ -21,6 +22,9 @@ func (a *API) createSchedule(c *web.Call) error {
 	times, id, queue := string(header.Peek("Upstash-Cron")), string(header.Peek("Upstash-Schedule-Id")), string(header.Peek("Upstash-Queue-Name"))
 	if times == "" {
 		return problem.Refused("Upstash-Cron", "it is missing; give five fields such as */5 * * * *")
+	}
+	if id == "" && len(header.Peek(web.HeaderIdempotencyKey))+len(header.Peek("Upstash-Deduplication-Id")) > 0 {
+		c.Warn("a key does not deduplicate schedules, so a retry makes a second one: choose the schedule's id, with Upstash-Schedule-Id")
 	}
 	id = cmp.Or(id, a.Engine.Schedules().NewID())
 	if err := sendreq.CheckScheduleID("Upstash-Schedule-Id", id); err != nil {
@@ -44,15 +48,17 @@ func (a *API) createSchedule(c *web.Call) error {
 	if err != nil {
 		return err
 	}
-	hasNewTimes := false
+	hasNewTimes, w := false, jsondec.Warnings{Limit: 1}
 	_, _, err = a.Engine.Schedules().Update(c.Context, c.Account, id, true, func(s *engine.ScheduleSettings) error {
 		hasNewTimes = cron.WithZone(s.Cron, s.Zone) != times
+		sendreq.KeepMasked(&s.Send, &send, &w)
 		s.Cron, s.Zone, s.Send = times, "", send
 		return nil
 	})
 	if err != nil {
 		return sendreq.ExplainCron("Upstash-Cron", err)
 	}
+	warnOfFirst(c, &w)
 	if parsed, err := cron.Parse(times, ""); err == nil && hasNewTimes { // applications store their schedules at each start
 		for _, warning := range parsed.Warnings() { // the response has no place for them
 			a.Log.Warn("a schedule may not run when it was meant to", "account", c.Account.String(), "schedule", id, "runs", parsed.Words(), "warning", warning)

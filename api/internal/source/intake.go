@@ -124,7 +124,7 @@ func (in *intake) accept(ctx context.Context, batch []item) (v verdict, err erro
 		switch it.outcome, p = in.judge(failure); {
 		case it.outcome == accepted:
 			v.accepted++
-			in.warnOfReusedKey(requests[i].Send, now, &v)
+			in.warnOfSend(requests[i].Send, now, &v)
 		case it.outcome == refused && certain:
 			it.reason, v.refused = reasonOf(p), v.refused+1
 		default:
@@ -140,12 +140,13 @@ func (in *intake) accept(ctx context.Context, batch []item) (v verdict, err erro
 	return v, err
 }
 
-// warnOfReusedKey checks the idempotency key of an accepted send. s is nil for a message.
-func (in *intake) warnOfReusedKey(s *engine.Send, now time.Time, v *verdict) {
+// warnOfSend checks the headers and the idempotency key of an accepted send. s is nil for a message.
+func (in *intake) warnOfSend(s *engine.Send, now time.Time, v *verdict) {
 	if s == nil {
 		return
 	}
 	w := jsondec.Warnings{Limit: 1}
+	in.sends.WarnOfFutileSend(in.call.Account, s, engine.Receipt{}, &w)
 	in.sends.WarnOfReusedKey(in.call.Account, s, engine.Receipt{CreatedAt: now}, &w)
 	if len(w.List) > 0 {
 		v.warning, v.warnedKey = w.List[0], s.IdempotencyKey

@@ -208,6 +208,9 @@ func (a *API) authorize(call *web.Call) error {
 	if err := a.grant(c, token); err != nil {
 		return rest.Translate(err)
 	}
+	if c.Route.Flags&rest.OpensPortal != 0 && !c.Caller.Scope.Covers(c.Route.Scope) {
+		return c.Caller.RequireBecause(web.Full, "a portal can do only what its key can: with the scope read, it is read-only")
+	}
 	if c.ByCustomer() {
 		if !c.May(c.Route.Access) || !c.OwnEndpoint.IsZero() && c.Route.Flags&rest.Polls == 0 {
 			return rest.ErrForbidden

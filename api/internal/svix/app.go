@@ -50,7 +50,7 @@ func appRoutes() []rest.Route {
 			Description: "Changes only the given fields; null clears one.",
 			In:          "AppChange", Out: web.Out(200, "App", "The application"), Responses: []string{"Conflict", "StorageFull"},
 		}},
-		{Method: "DELETE", Path: "/app/{app}", Access: rest.Organization, Scope: web.Full, Handler: deleteApp, Flags: rest.OwnLookup, Doc: web.Doc{
+		{Method: "DELETE", Path: "/app/{app}", Access: rest.Organization, Scope: web.Full, Handler: deleteApp, Flags: rest.OwnLookup | web.Bulk, Doc: web.Doc{
 			ID: "deleteApp", Tag: "Applications", Summary: "Delete an application",
 			Description: "Ends its deliveries, and erases its payloads and responses.",
 			Responses:   []string{"Done"},
@@ -182,7 +182,9 @@ func updateApp(c *rest.Call, in *fields.Object, upsert bool, change func(*fanout
 	if err := c.Err(); err != nil {
 		return err
 	}
+	var oldUID string
 	app, created, err := c.Engine.Catalog().UpdateApp(c.Context, c.Account, c.PathValue("app"), upsert, func(app *fanout.App) error {
+		oldUID = app.UID
 		err := c.KeepID(in, fanout.AppPrefix, app.ID, app.UID)
 		change(app)
 		return err
@@ -190,6 +192,8 @@ func updateApp(c *rest.Call, in *fields.Object, upsert bool, change func(*fanout
 	if err != nil {
 		return err
 	}
+	c.WarnOfMissingUID("app", fanout.AppPrefix, oldUID, app.UID)
+	c.Warn(in.IgnoredTwin("throttleRate", "rateLimit"))
 	if app.MovedTo != "" { // the caller may now wait for the pending deliveries to end
 		c.Engine.Messages().AwaitCreations()
 	}

@@ -107,7 +107,9 @@ func newCountLimit(set *metrics.Set, requests string, burst, perSecond int64) co
 	}
 }
 
-func isRead(c *web.Call) bool { return c.Route.Method == fasthttp.MethodGet || rest.IsDryRun(c) }
+func isRead(c *web.Call) bool {
+	return c.Route.Method == fasthttp.MethodGet || c.Route.Flags&web.DryRun != 0 && c.AsksDryRun()
+}
 
 // isCommit reports whether a call confirms a page. It is as frequent as a poll, and stores nothing new.
 func isCommit(c *web.Call) bool { return strings.HasSuffix(c.Route.Path, "/commit") }

@@ -3,6 +3,7 @@ package svix
 import (
 	"cmp"
 	"errors"
+	"slices"
 
 	"github.com/valyala/fasthttp"
 
@@ -30,7 +31,7 @@ func eventTypeRoutes() []rest.Route {
 			Params:      []string{"IdempotencyKey"}, In: "EventTypeIn", Out: web.Out(201, "EventType", "The event type"),
 			Responses: []string{"Conflict", "StorageFull"},
 		}},
-		{Method: "POST", Path: "/event-type/import/openapi", Access: rest.Organization, Scope: web.Full, Handler: imports.handle, Flags: rest.LargeBody, Doc: web.Doc{
+		{Method: "POST", Path: "/event-type/import/openapi", Access: rest.Organization, Scope: web.Full, Handler: imports.handle, Flags: rest.LargeBody | web.DryRun, Doc: web.Doc{
 			ID: "importEventTypes", Tag: "Event types", Summary: "Import event types from an OpenAPI document",
 			Description: "Creates or replaces an event type for each entry of webhooks and x-webhooks, and restores an archived one. All change or none. " +
 				"The body may have the size of a batch, 16 MiB by default. Neither or both of spec and specRaw get 400.",
@@ -79,7 +80,7 @@ func listEventTypes(c *rest.Call) error {
 }
 
 // readEventType reads every field but the name.
-func readEventType(in *fields.Object) fanout.EventType {
+func readEventType(c *rest.Call, in *fields.Object) fanout.EventType {
 	t := fanout.EventType{
 		Description: rest.ReadText(in.Field("description")),
 		Archived:    in.Field("archived").Bool(),
@@ -90,6 +91,9 @@ func readEventType(in *fields.Object) fanout.EventType {
 	}
 	// Newer libraries send a list. Ignoring it would show the type to every customer.
 	if flags := rest.ReadNames(in.Field("featureFlags"), 0, rest.MaxFeatureFlags); len(flags) > 0 {
+		if t.FeatureFlag != "" && !slices.Contains(flags, t.FeatureFlag) {
+			c.Warn("featureFlag is ignored, because featureFlags has another value: change both, or leave one out")
+		}
 		t.SetFeatureFlags(flags)
 	}
 	return t
@@ -105,7 +109,7 @@ func readGroupName(f fields.Field) string {
 
 func createEventType(c *rest.Call) error {
 	in := c.Body()
-	given := readEventType(in)
+	given := readEventType(c, in)
 	given.Name = rest.ReadName(in.Field("name").Required())
 	in.Field("description").Required()
 	if err := cmp.Or(c.Err(), refuseOpenAPI(nil, given.Schemas)); err != nil {
@@ -159,7 +163,7 @@ func replaceEventType(c *rest.Call) error {
 	in := c.Body()
 	in.Field("description").Required()
 	c.Warn(in.Field("name").Fixed(c.PathValue("name")))
-	given := readEventType(in)
+	given := readEventType(c, in)
 	return updateEventType(c, true, func(t *fanout.EventType) {
 		given.Name, given.CreatedAt, given.UpdatedAt = c.PathValue("name"), t.CreatedAt, t.UpdatedAt
 		*t = given
@@ -172,7 +176,7 @@ func patchEventType(c *rest.Call) error {
 		in.Field(name).NotNull()
 	}
 	c.Warn(in.Field("name").Fixed(c.PathValue("name")))
-	given := readEventType(in)
+	given := readEventType(c, in)
 	return updateEventType(c, false, func(t *fanout.EventType) {
 		fields.Patch(in, &t.Description, given.Description, "description")
 		fields.Patch(in, &t.Archived, given.Archived, "archived")

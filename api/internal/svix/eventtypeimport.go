@@ -43,7 +43,7 @@ type importJSON struct {
 
 func (im *importer) handle(c *rest.Call) error {
 	in := c.Body()
-	request, isDry := fanout.TypeImport{ArchiveOthers: in.Field("replaceAll").Bool()}, in.Field("dryRun").Bool()
+	request, isDry := fanout.TypeImport{ArchiveOthers: in.Field("replaceAll").Bool()}, in.Field("dryRun").Bool() || c.AsksDryRun()
 	if isDry {
 		c.Context = dryrun.With(c.Context, dryrun.Run{})
 	}

@@ -30,19 +30,19 @@ const (
 
 func (t *Tokens) portalRoutes() []rest.Route {
 	return []rest.Route{
-		{Method: "POST", Path: "/auth/app-portal-access/{app}", Access: rest.Organization, Scope: web.Read, Handler: t.portalAccess, Flags: rest.OwnLookup, Doc: web.Doc{
+		{Method: "POST", Path: "/auth/app-portal-access/{app}", Access: rest.Organization, Scope: web.Read, Handler: t.portalAccess, Flags: rest.OwnLookup | rest.OpensPortal, Doc: web.Doc{
 			ID: "createAppToken", Tag: "Tokens", Summary: "Create an application's token",
 			Description: "Give the token or the link to your customer.",
 			Params:      []string{"IdempotencyKey"}, OptionalIn: "PortalAccessIn", Out: web.Out(200, "PortalAccess", "The token"),
 			Responses: []string{"StorageFull"},
 		}},
-		{Method: "POST", Path: "/auth/dashboard-access/{app}", Access: rest.Organization, Scope: web.Read, Handler: t.portalAccess, Flags: rest.OwnLookup, Doc: web.Doc{
+		{Method: "POST", Path: "/auth/dashboard-access/{app}", Access: rest.Organization, Scope: web.Read, Handler: t.portalAccess, Flags: rest.OwnLookup | rest.OpensPortal, Doc: web.Doc{
 			ID: "createAppTokenOld", Tag: "Tokens", Summary: "Create an application's token", Deprecated: true,
 			Description: "The older path of createAppToken.",
 			Params:      []string{"IdempotencyKey"}, OptionalIn: "PortalAccessIn", Out: web.Out(200, "PortalAccess", "The token"),
 			Responses: []string{"StorageFull"},
 		}},
-		{Method: "POST", Path: "/auth/app/{app}/expire-all", Access: rest.Organization, Scope: web.Full, Handler: expireAll, Flags: rest.OwnLookup, Doc: web.Doc{
+		{Method: "POST", Path: "/auth/app/{app}/expire-all", Access: rest.Organization, Scope: web.Full, Handler: expireAll, Flags: rest.OwnLookup | web.Bulk, Doc: web.Doc{
 			ID: "revokeAppTokens", Tag: "Tokens", Summary: "Revoke an application's tokens",
 			Description: "Revokes all of them immediately.",
 			Params:      []string{"IdempotencyKey"}, OptionalIn: "Ignored", Responses: []string{"Done"},
@@ -109,7 +109,11 @@ func (t *Tokens) limitToKey(c *rest.Call, claims *svixtoken.Claims) error {
 		if claims.Capabilities == nil {
 			claims.Capabilities = slices.Sorted(maps.Keys(rest.Capabilities))
 		}
+		asked := len(claims.Capabilities)
 		claims.Capabilities = slices.DeleteFunc(claims.Capabilities, func(name string) bool { return !c.May(rest.Capabilities[name]) })
+		if len(claims.Capabilities) < asked {
+			c.Warn("the portal cannot change endpoints, because this key has the scope " + string(c.Caller.Scope) + ": use a full key, or ask for readOnly")
+		}
 	}
 	return nil
 }

@@ -134,3 +134,20 @@ func Bearer(h *fasthttp.RequestHeader) []byte {
 	}
 	return bytes.Trim(v[len(scheme):], " ")
 }
+
+// maxWarningBytes keeps a response's headers within nginx's default buffer of 4 KiB.
+const maxWarningBytes = 2048
+
+// Warn adds a warning to a response that has no field for it, as under /api/v1 and /v2. It ignores an
+// empty one, and a repeated one.
+func (c *Call) Warn(text string) {
+	const header = "X-Harepost-Warning"
+	earlier := c.HTTP.Response.Header.Peek(header)
+	if bytes.Contains(earlier, []byte(text)) {
+		return
+	}
+	if len(earlier) > 0 {
+		text = string(earlier) + "; " + text
+	}
+	c.HTTP.Response.Header.Set(header, text[:min(len(text), maxWarningBytes)])
+}

@@ -99,6 +99,10 @@ const (
 	ForeignBody
 	// SentOnce marks a route whose callers may never repeat a refused request. It outlasts an election.
 	SentOnce
+	// DryRun marks a route whose handler changes nothing if Call.AsksDryRun is true.
+	DryRun
+	// Bulk marks a route that deletes or sends many things, and has no dry run. It refuses a request for one.
+	Bulk
 	// DialectFlag is the first flag that a dialect may define for itself.
 	DialectFlag
 )

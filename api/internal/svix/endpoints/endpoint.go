@@ -1,6 +1,7 @@
 package endpoints
 
 import (
+	"bytes"
 	"slices"
 
 	"github.com/valyala/fasthttp"
@@ -134,6 +135,9 @@ func updateSettings(c *rest.Call, partial bool) error {
 	if err != nil {
 		return err
 	}
+	if headers := in.Field("headers"); headers.Given() && bytes.ContainsRune(headers.Raw, ':') { // not an empty object
+		c.Warn("headers is ignored here: send it to the endpoint's /headers")
+	}
 	return jsonenc.Respond(c.HTTP, rest.CreatedOrOK(created), showEndpoint(c, &e))
 }
 
@@ -178,6 +182,9 @@ func update(c *rest.Call, upsert bool, asked restriction, change func(*rest.Call
 		asked.apply(e)
 		return nil
 	})
+	if err == nil && upsert {
+		c.WarnOfMissingUID("endpoint", fanout.EndpointPrefix, old.UID, e.UID)
+	}
 	if err == nil && !isReachedAlike(&old, &e) {
 		c.Warn(BlockedWarning(c, &e, true))
 	}

@@ -77,7 +77,12 @@ func getHeaders(c *rest.Call) error {
 }
 
 func replaceHeaders(c *rest.Call) error {
-	change := readHeaders(c.Body().Field("headers").Required(), false)
+	in := c.Body()
+	change := readHeaders(in.Field("headers").Required(), false)
+	if sensitive := in.Field("sensitive"); sensitive.Given() && sensitive.Raw[0] == '[' { // releases have accepted any value
+		change.kept = []string{}
+		sensitive.Each("a list", func(name fields.Field) { change.kept = append(change.kept, strings.ToLower(name.TextIfAny())) })
+	}
 	_, _, err := update(c, false, restriction{}, change.apply)
 	return c.NoContent(err)
 }
@@ -110,6 +115,10 @@ type headerChange struct {
 	partial bool // other headers stay
 	removed []string
 	set     []engine.Header
+
+	// kept has the names in lower case that a replacement lists as sensitive, as getHeaders has returned
+	// them. They keep their values. It is nil without such a list.
+	kept []string
 }
 
 func readHeaders(f fields.Field, partial bool) *headerChange {
@@ -136,7 +145,7 @@ func readHeaders(f fields.Field, partial bool) *headerChange {
 
 func (change *headerChange) apply(c *rest.Call, e *fanout.Endpoint) error {
 	if !change.partial {
-		e.Headers = slices.DeleteFunc(e.Headers, func(h engine.Header) bool { return !isProtected(c, h) })
+		e.Headers = slices.DeleteFunc(e.Headers, func(h engine.Header) bool { return !change.keeps(c, h) })
 	}
 	for _, name := range change.removed {
 		e.Headers = withoutHeader(e.Headers, name)
@@ -146,6 +155,9 @@ func (change *headerChange) apply(c *rest.Call, e *fanout.Endpoint) error {
 			return rest.Invalid(fmt.Sprintf("would be more than %d, the limit for one endpoint", maxHeaders), "body", "headers")
 		}
 	}
+	if slices.ContainsFunc(change.kept, func(name string) bool { return !hasHeader(e.Headers, name) }) {
+		c.Warn("sensitive lists a header that the endpoint does not have: give its value in headers")
+	}
 	size := 0
 	for _, h := range e.Headers {
 		size += len(h.Name) + len(h.Value)
@@ -154,6 +166,21 @@ func (change *headerChange) apply(c *rest.Call, e *fanout.Endpoint) error {
 		return rest.Invalid(fmt.Sprintf("would have %d bytes together; the limit is %d", size, maxHeadersBytes), "body", "headers")
 	}
 	return nil
+}
+
+// keeps reports whether a header outlasts a replacement. It warns of the loss of one that the caller could not read.
+func (change *headerChange) keeps(c *rest.Call, h engine.Header) bool {
+	if isProtected(c, h) || slices.Contains(change.kept, strings.ToLower(h.Name)) {
+		return true
+	}
+	if change.kept == nil && isHidden(c, h) && !hasHeader(change.set, h.Name) {
+		c.Warn("the hidden header " + h.Name + " is removed: to keep a hidden header, list it in sensitive, or use PATCH")
+	}
+	return false
+}
+
+func hasHeader(headers []engine.Header, name string) bool {
+	return slices.ContainsFunc(headers, func(h engine.Header) bool { return strings.EqualFold(h.Name, name) })
 }
 
 func withoutHeader(headers []engine.Header, name string) []engine.Header {

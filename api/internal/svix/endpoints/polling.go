@@ -63,7 +63,7 @@ func pollingRoutes() []rest.Route {
 			Description: "Changes only the given fields; null clears one.",
 			In:          "DestinationPatch", Out: web.Out(200, "Destination", "The destination"), Responses: saved,
 		}},
-		{Method: "DELETE", Path: one, Access: rest.ManageEndpoint, Scope: web.Full, Handler: withPolling(func(c *rest.Call, _ *fanout.Endpoint) error { return remove(c) }), Doc: web.Doc{
+		{Method: "DELETE", Path: one, Access: rest.ManageEndpoint, Scope: web.Full, Handler: withPolling(func(c *rest.Call, _ *fanout.Endpoint) error { return remove(c) }), Flags: web.Bulk, Doc: web.Doc{
 			ID: "deleteDestination", Tag: "Polling", Summary: "Delete a destination",
 			Description: "Its consumers and its token end with it.",
 			Responses:   []string{"Done"},
@@ -202,7 +202,7 @@ func putDestination(c *rest.Call) error {
 		status.Fail("must be enabled or disabled, not " + problem.Quote([]byte(text)))
 	}
 	s := &settings{in: in, partial: partial, values: fanout.Endpoint{
-		UID: rest.ReadUID(in.Field("uid"), fanout.EndpointPrefix), EventTypes: c.ReadTypeNames(in.Field("eventTypes"), 0, maxEventTypes),
+		UID: rest.ReadUID(in.Field("uid"), fanout.EndpointPrefix), EventTypes: c.ReadTypeNames(in.Field("eventTypes", "filterTypes"), 0, maxEventTypes),
 		Channels: rest.ReadSet(in.Field("channels"), 0, rest.MaxChannels, rest.ReadChannel), Metadata: rest.ReadMetadata(in.Field("metadata")),
 	}}
 	e, created, err := update(c, !partial, restriction{}, func(c *rest.Call, e *fanout.Endpoint) error {

@@ -48,6 +48,8 @@ func readSettings(c *rest.Call, in *fields.Object, partial bool) *settings {
 		Metadata:    rest.ReadMetadata(in.Field("metadata")),
 		Disabled:    in.Field("disabled").Bool(),
 	}}
+	c.Warn(in.IgnoredTwin("eventTypes", "filterTypes"))
+	c.Warn(in.IgnoredTwin("throttleRate", "rateLimit"))
 	url := in.Field("url")
 	if !polls {
 		s.values.Target, s.values.UserInfo = readURL(c, url)

@@ -37,6 +37,8 @@ type inboxJSON struct {
 	Rules    *provider.Rules `json:"rules,omitzero" schema:"$ref: Rules"`
 	// False while it waits for its secret, and refuses requests
 	Ready bool `json:"ready"`
+	// Present if the secret cannot be the provider's, whose requests are then refused
+	SecretIsPlaceholder bool `json:"secretIsPlaceholder,omitzero"`
 	// Present while a replaced secret is also valid: when the last one ends
 	OldSecretExpiresAt rest.Time `json:"oldSecretExpiresAt,omitzero"`
 	// Present while a replaced URL also works: when the last one ends
@@ -89,7 +91,8 @@ func (h Handlers) show(c *rest.Call, app *fanout.App) (inboxJSON, error) {
 	}
 	warn(!v.Ready, "it refuses requests with 503 until you set its secret to the sender's %s", p.SecretName)
 	doubt := secretWarning(in)
-	warn(doubt != "", "%s", doubt)
+	v.SecretIsPlaceholder = doubt != ""
+	warn(v.SecretIsPlaceholder, "%s", doubt)
 	warn(variable.MatchString(in.Rules.ResponseBody), "its responseBody is sent as it is, and no text in braces is replaced: a test of the URL that expects an echo will fail")
 	warn(p.NeedsVerifyToken && in.VerifyToken == "", "it refuses %s's handshake until you set its verify token", p.Title)
 	warn(p.MaxBodyBytes > h.MaxBytes, "%s sends bodies of up to %s, and the server refuses those above %s: raise its --max-inbox-bytes",

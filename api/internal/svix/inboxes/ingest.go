@@ -40,7 +40,7 @@ func (h Handlers) IngestRoutes(appRoutes []rest.Route) []rest.Route {
 		route("GET", one, web.Read, withSource(func(c *rest.Call) error { return h.respondSource(c, fasthttp.StatusOK, c.App) })),
 		route("PUT", one, web.Full, h.upsertSource),
 		route("PATCH", one, web.Full, withSource(h.putSource)),
-		route("DELETE", one, web.Full, withSource(h.remove)),
+		{Method: "DELETE", Path: one, Access: rest.Organization, Scope: web.Full, Handler: withSource(h.remove), Flags: web.Bulk},
 		route("POST", one+"/token/rotate", web.Full, withSource(h.rotateToken)),
 		route("GET", one+"/log", web.Read, withSource(h.listLog)),
 	}
@@ -175,7 +175,9 @@ func (h Handlers) putSource(c *rest.Call) (err error) {
 	if err := c.Err(); err != nil {
 		return err
 	}
+	var oldUID string
 	if !isNew {
+		oldUID = c.App.UID
 		given, err = update(c, func(app *fanout.App) error {
 			if !isPatch {
 				app.UID, app.Metadata = given.UID, given.Metadata
@@ -194,6 +196,7 @@ func (h Handlers) putSource(c *rest.Call) (err error) {
 	if !isNew {
 		warnOfNewSecret(c, &given)
 	}
+	c.WarnOfMissingUID("source", sourcePrefix, oldUID, given.UID)
 	c.Warn(secretWarning(given.Inbox(private.Key{}))) // a source has no field for warnings
 	return h.respondSource(c, rest.CreatedOrOK(isNew), &given)
 }

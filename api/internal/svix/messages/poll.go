@@ -177,7 +177,7 @@ func poll(c *rest.Call, q *polling.Query) (err error) {
 	}
 	v := pollPageJSON{make([]polledJSON, len(page.Items)), strconv.FormatUint(page.Offset, 10), page.Done, page.Missed, page.IsLeased}
 	for i := range page.Items {
-		v.Data[i] = showPolled(c.App, &page.Items[i].Message, page.Items[i].Offset, withRequest)
+		v.Data[i] = showPolled(c, &page.Items[i].Message, page.Items[i].Offset, withRequest)
 	}
 	c.HTTP.Response.Header.Del(headerWait) // of a result that a change of leader has discarded
 	if wait != nil && len(page.Items) == 0 && page.Done && page.Missed == 0 {
@@ -186,16 +186,16 @@ func poll(c *rest.Call, q *polling.Query) (err error) {
 	return jsonenc.Respond(c.HTTP, fasthttp.StatusOK, v)
 }
 
-func showPolled(app *fanout.App, m *fanout.Message, offset uint64, withRequest bool) polledJSON {
+func showPolled(c *rest.Call, m *fanout.Message, offset uint64, withRequest bool) polledJSON {
 	v := polledJSON{Offset: offset, DeliverAt: rest.Time(m.DeliverAt), Expired: m.Expired}
 	if withRequest && !m.Expired {
-		v.messageJSON, v.Request = showMessage(m, withoutContent), showExactRequest(app, m)
+		v.messageJSON, v.Request = showMessage(m, withoutContent), showExactRequest(c, m)
 		return v
 	}
 	v.messageJSON = showMessage(m, withContent)
 	if r := m.Received(private.Key{}); r != nil {
 		v.Headers = make(map[string]string, len(r.Headers))
-		for _, h := range r.Headers {
+		for _, h := range visibleHeaders(c, r) {
 			v.Headers[h.Name] = h.Value
 		}
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/svix/rest"
+	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/internal/private"
 	"github.com/harepost/harepost/internal/provider"
@@ -39,14 +40,23 @@ func ShowHeaders(headers []provider.Header) []HeaderJSON {
 	return jsonenc.Each(headers, func(h *provider.Header) HeaderJSON { return HeaderJSON(*h) })
 }
 
+// visibleHeaders returns the headers of a received request as the caller may see them. A polling
+// endpoint's token belongs to a handler, which needs all values.
+func visibleHeaders(c *rest.Call, r *provider.Request) []provider.Header {
+	if c.Caller.Scope == web.Full || !c.OwnEndpoint.IsZero() {
+		return r.Headers
+	}
+	return provider.MaskSecrets(r.Headers)
+}
+
 // showExactRequest needs a message with its payload.
-func showExactRequest(app *fanout.App, m *fanout.Message) *exactRequestJSON {
+func showExactRequest(c *rest.Call, m *fanout.Message) *exactRequestJSON {
 	r := m.Received(private.Key{})
 	if r == nil {
 		r = &provider.Request{Method: fasthttp.MethodPost, Headers: []provider.Header{{Name: "Content-Type", Value: cmp.Or(m.ContentType, "application/json")}}}
 	}
-	v := &exactRequestJSON{Method: r.Method, Query: r.Query, Headers: ShowHeaders(r.Headers), Body: base64.StdEncoding.EncodeToString(m.Payload)}
-	if in := app.Inbox(private.Key{}); r.Verified && in != nil {
+	v := &exactRequestJSON{Method: r.Method, Query: r.Query, Headers: ShowHeaders(visibleHeaders(c, r)), Body: base64.StdEncoding.EncodeToString(m.Payload)}
+	if in := c.App.Inbox(private.Key{}); r.Verified && in != nil {
 		v.Signer = &signerJSON{in.Provider, jsonenc.If(in.Provider == provider.NameCustom, in.Rules)}
 	}
 	return v
@@ -64,5 +74,5 @@ func getRequest(c *rest.Call) error {
 	} else if m.Expired {
 		return fanout.ErrPayloadGone
 	}
-	return jsonenc.Respond(c.HTTP, fasthttp.StatusOK, showExactRequest(c.App, &m))
+	return jsonenc.Respond(c.HTTP, fasthttp.StatusOK, showExactRequest(c, &m))
 }

@@ -29,24 +29,15 @@ const (
 	OwnIdempotency
 	// LargeBody allows a body of the size of a batch.
 	LargeBody
-	// DryRun means that the route only reads if the parameter dry_run is true.
-	DryRun
 	// TakesCode allows a customer a body with the longest script.
 	TakesCode
 	// Polls opens a route to the token of its polling endpoint.
 	Polls
+	// OpensPortal marks a route that makes a portal's token, which can do only what its maker can.
+	OpensPortal
 
 	LargeResponse = web.LargeResponse
 )
-
-// IsDryRun reports whether a call asks for a dry run. Its handler still has to validate the value.
-func IsDryRun(c *web.Call) bool {
-	if c.Route == nil || c.Route.Flags&DryRun == 0 {
-		return false
-	}
-	value := string(c.HTTP.QueryArgs().Peek("dry_run"))
-	return c.HTTP.QueryArgs().Has("dry_run") && value != "false" && value != "False"
-}
 
 // Access is a set of permissions.
 type Access = web.Access

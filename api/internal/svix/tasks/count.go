@@ -14,10 +14,8 @@ import (
 
 // readDryRun reads whether a request only counts, and from where.
 func readDryRun(c *rest.Call) (isDry bool, from delivery.ID) {
-	// A mistyped dry run must not start a task.
-	if isDry = c.QueryBool("dry_run", false); isDry != rest.IsDryRun(c.Call) {
-		c.MalformedQuery("dry_run", "must be true or false")
-	}
+	c.QueryBool("dry_run", false) // reports a mistyped value
+	isDry = c.AsksDryRun()
 	if text := c.Query("iterator"); text != "" {
 		position, err := hex.DecodeString(text)
 		copy(from[:], position)

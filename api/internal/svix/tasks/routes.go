@@ -15,28 +15,28 @@ func Routes() []rest.Route {
 		task     = "/background-task/{task}"
 	)
 	return []rest.Route{
-		{Method: "POST", Path: endpoint + "/recover", Access: rest.CreateAttempts, Scope: web.Support, Handler: recoverFailed, Flags: rest.DryRun, Doc: web.Doc{
+		{Method: "POST", Path: endpoint + "/recover", Access: rest.CreateAttempts, Scope: web.Support, Handler: recoverFailed, Flags: web.DryRun, Doc: web.Doc{
 			ID: "recoverMessages", Tag: "Tasks", Summary: "Replay failed messages",
 			Description: "Selects the messages that have a failed attempt in the period and have never arrived at the endpoint. The period may be 14 days " +
 				"long. A disabled endpoint gets 400 with endpoint_disabled.",
 			Params: []string{"DryRun", "DryRunIterator", "IdempotencyKey"}, In: "Period",
 			Out: web.Out(200, "DryRun", "The count of a dry run").Or(202, "Recovery", "The task"), Responses: []string{"StorageFull"},
 		}},
-		{Method: "POST", Path: endpoint + "/replay-missing", Access: rest.CreateAttempts, Scope: web.Support, Handler: replayMissing, Flags: rest.DryRun, Doc: web.Doc{
+		{Method: "POST", Path: endpoint + "/replay-missing", Access: rest.CreateAttempts, Scope: web.Support, Handler: replayMissing, Flags: web.DryRun, Doc: web.Doc{
 			ID: "replayMissingMessages", Tag: "Tasks", Summary: "Send missed messages",
 			Description: "Selects the messages of the period that pass the endpoint's filters, and have neither an attempt nor a pending delivery there. A " +
 				"disabled endpoint gets 400 with endpoint_disabled, and since after until 400 with invalid_range.",
 			Params: []string{"DryRun", "DryRunIterator", "IdempotencyKey"}, In: "Period",
 			Out: web.Out(200, "DryRun", "The count of a dry run").Or(202, "Task", "The task"), Responses: []string{"StorageFull"},
 		}},
-		{Method: "POST", Path: endpoint + "/bulk-replay", Access: rest.CreateAttempts, Scope: web.Support, Handler: bulkReplay, Flags: rest.DryRun, Doc: web.Doc{
+		{Method: "POST", Path: endpoint + "/bulk-replay", Access: rest.CreateAttempts, Scope: web.Support, Handler: bulkReplay, Flags: web.DryRun, Doc: web.Doc{
 			ID: "replayMessages", Tag: "Tasks", Summary: "Replay messages",
 			Description: "Selects the messages of the period that have an attempt at the endpoint. A disabled endpoint gets 400 with endpoint_disabled, and " +
 				"since after until 400 with invalid_range.",
 			Params: []string{"DryRun", "DryRunIterator", "IdempotencyKey"}, In: "BulkReplay",
 			Out: web.Out(200, "DryRun", "The count of a dry run").Or(202, "Task", "The task"), Responses: []string{"StorageFull"},
 		}},
-		{Method: "POST", Path: "/app/{app}/msg/expunge-all-contents", Access: rest.Organization, Scope: web.Full, Handler: expungeAll, Doc: web.Doc{
+		{Method: "POST", Path: "/app/{app}/msg/expunge-all-contents", Access: rest.Organization, Scope: web.Full, Handler: expungeAll, Flags: web.Bulk, Doc: web.Doc{
 			ID: "expungeAllMessages", Tag: "Tasks", Summary: "Expunge all messages",
 			Description: "Erases the payloads and responses of the messages accepted so far, and cancels their pending deliveries. Only a key with the " +
 				"scope full can cancel the task, and an application's token does not see it.",

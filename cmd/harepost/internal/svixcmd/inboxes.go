@@ -51,6 +51,7 @@ func (a inboxArgs) inboxRoute() remote.Route { return inboxesRoute.Item(string(a
 type inbox struct {
 	client.Inbox
 	OldSecretExpiresAt, OldURLExpiresAt *time.Time // nil unless a replaced one is valid
+	SecretIsPlaceholder                 bool
 
 	trouble string // see readTroubles
 }
@@ -61,6 +62,9 @@ func (in *inbox) ref() string { return cmp.Or(in.UID, in.ID) }
 func (in *inbox) status() string {
 	if !in.Ready {
 		return "no secret"
+	}
+	if in.SecretIsPlaceholder {
+		return "placeholder secret"
 	}
 	return cmp.Or(in.trouble, "ready")
 }
@@ -99,7 +103,7 @@ func (f apiFlags) inboxView(more func(*inbox)) view.View[inbox] {
 		Text: func(sh *terminal.Shell, in inbox) {
 			printInbox(sh, &in)
 			more(&in)
-			if !in.Ready {
+			if !in.Ready || in.SecretIsPlaceholder {
 				terminal.PrintField(sh, "add secret", f.command("inboxes update", in.ref(), "--secret-file", "FILE"))
 			}
 			if slices.ContainsFunc(in.Warnings, func(w string) bool { return strings.Contains(w, "verify token") }) { // no field tells

@@ -30,6 +30,7 @@ import { inboxSettingsView, secretCard } from "./settings.js";
  * @property {string} provider
  * @property {import("./providers.js").Rules} [rules]
  * @property {boolean} ready
+ * @property {boolean} [secretIsPlaceholder]
  * @property {string} [oldSecretExpiresAt]
  * @property {string} [oldUrlExpiresAt]
  * @property {string | null} lastReceivedAt

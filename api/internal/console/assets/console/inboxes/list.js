@@ -45,7 +45,7 @@ export async function inboxesView({ query, signal }) {
         columns: [
           { title: "Inbox", class: "wide", cell: ({ id, name }) => h("a", { href: href(path`/inboxes/${id}`) }, shorten(name)) },
           { title: "Provider", cell: (inbox) => providerOf(providers, inbox).title },
-          { title: "State", cell: ({ ready }) => (ready ? "Set up" : badge("warn", "Needs its secret")) },
+          { title: "State", cell: ({ ready, secretIsPlaceholder }) => (ready && !secretIsPlaceholder ? "Set up" : badge("warn", "Needs its secret")) },
           { title: "Conditions", class: "wide", cell: (inbox) => conditionsCell(inbox, conditions) },
           { title: "Last received", cell: ({ lastReceivedAt }) => time(lastReceivedAt) ?? "Nothing yet" },
         ],

@@ -49,10 +49,11 @@ function verifyTokenDialog(inbox) {
  * @param {Provider} provider
  */
 export function secretCard(inbox, provider) {
-  const { ready, oldSecretExpiresAt } = inbox;
+  const { ready, secretIsPlaceholder, oldSecretExpiresAt } = inbox;
+  const state = ready && !secretIsPlaceholder ? badge("good", "Set") : badge("warn", ready ? "Placeholder" : "Not set");
   return provider.secretName && card({
     title: "Secret",
-    description: [ready ? badge("good", "Set") : badge("warn", "Not set"), ` The inbox verifies each request with the provider's ${provider.secretName}.`],
+    description: [state, ` The inbox verifies each request with the provider's ${provider.secretName}.`],
     actions: may("full") && [
       provider.needsVerifyToken && button("Set verify token", () => afterDialog(verifyTokenDialog(inbox), "The verify token is saved.")),
       button(ready ? "Rotate secret" : "Set secret", () => afterDialog(secretDialog(inbox, provider), "The secret is saved."), { class: !ready && "primary" }),

@@ -1,0 +1,164 @@
+package api
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/harepost/harepost/test/must"
+)
+
+// wantWarning checks the status, and that the warning in the header has a text. "" wants no warning.
+func (a *response) wantWarning(status int, text string) {
+	a.t.Helper()
+	got := a.header.Get("X-Harepost-Warning")
+	if a.status != status || !strings.Contains(got, text) || text == "" && got != "" {
+		a.t.Errorf("%s: %d with the warning %q, want %d with %q", a.what, a.status, got, status, text)
+	}
+}
+
+func TestScheduleThatIsWrittenBackKeepsItsCredentials(t *testing.T) {
+	t.Parallel()
+	s := startServer(t, Options{Dev: true}, nil)
+	key, target, other := s.trustedKey(), startReceiver(t, 200), startReceiver(t, 200)
+	const path, maskWarning = "/v1/schedules/a", "has the mask"
+	request := `{"target":"` + target.url + `","headers":{"Authorization":"Bearer s3cret"}`
+	s.do("PUT", path, key, `{"cron":"`+leapDay+`","send":`+request+`,"callback":`+request+`}}}`).want(201)
+	read := s.do("GET", path+"?include=payload", key, "").body
+	must.Equal(t, "the masks", strings.Count(read, `"***"`), 2)
+
+	a := s.do("PUT", path, key, strings.Replace(read, leapDay, "0 1 29 2 *", 1))
+	must.Equal(t, "a warning of a kept value", a.status == 200 && !strings.Contains(a.body, maskWarning), true)
+	s.do("POST", path+"/run", key, "").want(202)
+	for _, what := range []string{"the run", "its callback"} {
+		must.Equal(t, "the credential of "+what, target.next(t).header.Get("Authorization"), "Bearer s3cret")
+	}
+
+	v2 := func(url, credential string) *response {
+		return s.do("POST", "/v2/schedules/"+url, key, "", "Upstash-Cron: "+leapDay, "Upstash-Schedule-Id: b", "Upstash-Forward-Authorization: "+credential)
+	}
+	v2(target.url, "Bearer other").wantWarning(200, "")
+	v2(target.url, "***").wantWarning(200, "")
+	s.do("POST", "/v1/schedules/b/run", key, "").want(202)
+	must.Equal(t, "the credential of /v2", target.next(t).header.Get("Authorization"), "Bearer other")
+	v2(other.url, "***").wantWarning(200, maskWarning)
+
+	s.do("PUT", path, key, strings.ReplaceAll(read, target.url, other.url)).wantParts(200, maskWarning)
+	s.do("POST", path+"/run", key, "").want(202)
+	must.Equal(t, "the credential at another origin", other.next(t).header.Get("Authorization"), "***")
+	s.do("PUT", path, key, s.do("GET", path, key, "").body).wantParts(200, `has lost its headers, such as \"Authorization\"`)
+}
+
+func TestSendWithAMaskGetsAWarning(t *testing.T) {
+	t.Parallel()
+	s := startServer(t, Options{Dev: true}, nil)
+	key, url := s.account(), startReceiver(t, 200).url
+	masked := `{"target":"` + url + `","headers":{"X-Api-Key":"***"}}`
+	s.do("POST", "/v1/send", key, masked).wantParts(202, "X-Api-Key", "has the mask")
+	s.do("POST", "/v1/send", key, `{"target":"`+url+`","failure_callback":`+masked+`}`).wantParts(202, "has the mask")
+	s.do("POST", "/v1/send/batch", key, "["+masked+"]").wantParts(202, "has the mask")
+	s.do("POST", "/v1/schedules", key, `{"cron":"`+leapDay+`","send":`+masked+`}`).wantParts(201, "has the mask")
+	s.do("POST", "/v2/publish/"+url, key, "", "Upstash-Forward-X-Api-Key: ***").wantWarning(200, "has the mask")
+	s.publishBatch(key, `{"destination":"`+url+`","headers":{"Upstash-Forward-X-Api-Key":"***"}}`).wantWarning(200, "has the mask")
+}
+
+func TestDuplicateOfADeliveryThatWillNotArriveGetsAWarning(t *testing.T) {
+	t.Parallel()
+	s := startServer(t, Options{Dev: true}, nil)
+	key, url := s.account(), startReceiver(t, 400).url
+	reminder := `{"target":"` + url + `","idempotency_key":"a","delay_ms":3600000}`
+	id := s.sendOK(key, reminder)
+	must.Equal(t, "the warnings while it waits", s.do("POST", "/v1/send", key, reminder).want(202)["warnings"], nil)
+	s.do("POST", "/v1/deliveries/"+id+"/cancel", key, "").want(200)
+	s.do("POST", "/v1/send", key, reminder).wantParts(202, `"status":"queued"`, `"duplicate":true`, id+", which was canceled: send it with a new key")
+	s.do("POST", "/v1/send/batch", key, "["+reminder+"]").wantParts(202, "which was canceled")
+
+	rejected := `{"target":"` + url + `","idempotency_key":"b"}`
+	s.awaitFinal(key, s.sendOK(key, rejected))
+	s.do("POST", "/v1/send", key, rejected).wantParts(202, "which has failed")
+
+	headers := []string{"Upstash-Deduplication-Id: c", "Upstash-Delay: 1h"}
+	s.do("DELETE", "/v2/messages/"+s.publish(key, url, "", headers...), key, "")
+	s.do("POST", "/v2/publish/"+url, key, "", headers...).wantWarning(202, "which was canceled")
+
+	s.do("POST", "/v1/schedules", key, rareSchedule, "Idempotency-Key: d").wantParts(201, "Idempotency-Key is ignored here", "PUT /v1/schedules/{id}")
+	s.do("POST", "/v2/schedules/"+url, key, "", "Upstash-Cron: "+leapDay, "Idempotency-Key: d").wantWarning(200, "Upstash-Schedule-Id")
+}
+
+func TestSvixObjectThatIsWrittenBackNamesWhatIsIgnored(t *testing.T) {
+	t.Parallel()
+	s, key := startSvix(t, nil)
+	const app, endpoint, url = "/api/v1/app/shop", "/api/v1/app/shop/endpoint/main", `"url":"http://localhost:19999/"`
+	f := func(method, path, body string, status int, warning string) {
+		t.Helper()
+		s.do(method, path, key, body).wantWarning(status, warning)
+	}
+	for _, name := range []string{"a", "b"} {
+		f("PUT", "/api/v1/event-type/"+name, `{"description":""}`, 201, "")
+	}
+	f("PUT", endpoint, `{`+url+`}`, 201, `does not have "main", and each repeat makes another one`)
+	f("PUT", endpoint, `{"uid":"main","filterTypes":["a"],"rateLimit":5,`+url+`}`, 201, "")
+	read := s.do("GET", endpoint, key, "").body
+	f("PUT", endpoint, read, 200, "")
+	f("PUT", endpoint, strings.Replace(read, `"filterTypes":["a"]`, `"filterTypes":["b"]`, 1), 200, "filterTypes is ignored, because eventTypes has")
+	f("PUT", endpoint, strings.Replace(read, `"eventTypes":["a"]`, `"eventTypes":null`, 1), 200, "eventTypes is ignored, because filterTypes has")
+	f("PATCH", endpoint, strings.Replace(read, `"rateLimit":5`, `"rateLimit":6`, 1), 200, "rateLimit is ignored")
+	s.do("GET", endpoint, key, "").wantParts(200, `"filterTypes":["a"]`, `"rateLimit":5`)
+	f("PATCH", endpoint, `{"headers":{"A":"b"}}`, 200, "headers is ignored")
+	f("PATCH", endpoint, `{"headers":{}}`, 200, "")
+	f("PATCH", "/api/v1/event-type/a", `{"featureFlag":"x","featureFlags":["y"]}`, 200, "featureFlag is ignored")
+
+	f("PUT", endpoint+"/headers", `{"headers":{"Authorization":"s3cret"}}`, 204, "")
+	f("PUT", endpoint+"/headers", `{"headers":{"A":"b"},"sensitive":["authorization"]}`, 204, "")
+	s.do("GET", endpoint+"/headers", key, "").wantParts(200, `"A":"b"`, `"sensitive":["Authorization"]`)
+	f("PUT", endpoint+"/headers", `{"headers":{"A":"b"}}`, 204, "the hidden header Authorization is removed")
+	f("PUT", endpoint+"/headers", `{"headers":{},"sensitive":["Authorization"]}`, 204, "does not have")
+
+	f("PUT", endpoint, `{`+url+`}`, 200, `the uid "main" is erased`)
+	f("PUT", app, `{"name":"Shop","uid":"shop","throttleRate":1,"rateLimit":2}`, 200, "rateLimit is ignored")
+	f("PUT", app, `{"name":"Shop"}`, 200, `the uid "shop" is erased`)
+	f("PUT", app, `{"name":"Shop"}`, 201, "each repeat makes another one")
+	f("PUT", "/ingest/api/v1/source/code", `{"name":"Code","type":"generic-webhook"}`, 201, "each repeat makes another one")
+}
+
+func TestPortalLinkSaysWhichScopeItNeeds(t *testing.T) {
+	t.Parallel()
+	s, key := startSvix(t, nil)
+	const path = "/api/v1/auth/app-portal-access/shop"
+	send, _ := s.keyWith(key, `{"scope":"send"}`)
+	read, _ := s.keyWith(key, `{"scope":"read"}`)
+	s.do("POST", path, send, `{}`).wantParts(403, "needs the scope full", "read-only")
+	s.do("POST", path, read, `{}`).wantWarning(200, "the portal cannot change endpoints")
+	s.do("POST", path, read, `{"readOnly":true}`).wantWarning(200, "")
+	s.do("POST", path, key, `{}`).wantWarning(200, "")
+}
+
+func TestInboxHidesReceivedCredentialsFromSmallerScopes(t *testing.T) {
+	t.Parallel()
+	s, key := startSvix(t, nil)
+	const app = "/api/v1/app/orders"
+	url := s.do("POST", "/api/v1/inbox", key, `{"uid":"orders","provider":"none"}`).want(201)["url"].(string)
+	s.do("POST", app+"/endpoint", key, `{"uid":"worker","polling":true}`).want(201)
+	pollToken := s.do("POST", "/api/v1/auth/app/orders/poller/worker/token/rotate", key, `{}`).want(200)["token"].(string)
+	s.do("POST", url[strings.Index(url, "/in/"):], "", `{}`, "X-Api-Key: s3cret", "X-Auth-Token: s3cret", "X-Shop: plain").want(200)
+	message := s.listed(key, app+"/msg")[0].(map[string]any)["id"].(string)
+	f := func(token, path string, secrets int) {
+		t.Helper()
+		var a *response
+		eventually(t, "the message is at "+path, func() bool { a = s.do("GET", path, token, ""); return strings.Contains(a.body, "plain") })
+		must.Equal(t, "the secrets at "+path, strings.Count(a.body, "s3cret"), secrets)
+	}
+	for scope, secrets := range map[string]int{"read": 0, "support": 0, "full": 2} {
+		token, _ := s.keyWith(key, `{"scope":"`+scope+`"}`)
+		f(token, app+"/msg/"+message+"/request", secrets)
+		f(token, app+"/poller/worker", secrets)
+	}
+	f(pollToken, app+"/poller/worker", 2)
+}
+
+func TestInboxWithAPlaceholderIsListedAsSuch(t *testing.T) {
+	t.Parallel()
+	s, key := startSvix(t, nil)
+	s.do("POST", "/api/v1/inbox", key, `{"uid":"pay","provider":"stripe","secret":"later"}`).want(201)
+	s.do("GET", "/api/v1/inbox", key, "").wantParts(200, `"secretIsPlaceholder":true`)
+	must.Equal(t, "with the real secret", s.do("PATCH", "/api/v1/inbox/pay", key, `{"secret":"whsec_abc"}`).want(200)["secretIsPlaceholder"], nil)
+}
