@@ -9,7 +9,6 @@ import (
 	"bytes"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/valyala/fasthttp"
 
@@ -277,17 +276,11 @@ func callHandler(c *rest.Call, h rest.Handler) error {
 		}
 		c.App = &app
 	}
-	if c.App != nil && c.App.MovedTo != "" && actsOnEndpoint(c.Route) {
+	if c.App != nil && c.App.MovedTo != "" && c.Route.Flags&rest.ActsOnEndpoint != 0 {
 		if c.ByCustomer() { // the other server's address may be internal
 			return fmt.Errorf("%w: ask the sender for a new link", fanout.ErrMoved)
 		}
 		c.Warn("the application has moved to another server, so this affects only the deliveries that are left here")
 	}
 	return h(c)
-}
-
-// actsOnEndpoint reports whether a route changes or tests an endpoint. Replays and polls have a narrower scope.
-func actsOnEndpoint(r *web.Route) bool {
-	isEndpoints := strings.Contains(r.Path, "/app/{app}/endpoint") || strings.Contains(r.Path, "/app/{app}/destination")
-	return isEndpoints && r.Method != fasthttp.MethodGet && r.Scope == web.Full && !strings.HasSuffix(r.Path, "/simulate")
 }

@@ -23,13 +23,13 @@ func handlingRoutes(one string) []rest.Route {
 			Description: "Numbers are returned as they were written.",
 			Out:         web.Out(200, "EndpointFilter", "The filter"),
 		}},
-		{Method: "PUT", Path: one + "/filter", Access: rest.ManageEndpoint, Scope: web.Full, Handler: putFilter, Doc: web.Doc{
+		{Method: "PUT", Path: one + "/filter", Access: rest.ManageEndpoint, Scope: web.Full, Handler: putFilter, Flags: rest.ActsOnEndpoint, Doc: web.Doc{
 			ID: "setEndpointFilter", Tag: "Endpoints", Summary: "Set an endpoint's filter",
 			Description: "It applies to messages that are accepted from now on, after the event types and channels. " +
 				"If a name in it has a dot, the response has the header X-Harepost-Warning.",
 			In: "EndpointFilter", Responses: []string{"Done", "StorageFull"},
 		}},
-		{Method: "DELETE", Path: one + "/filter", Access: rest.ManageEndpoint, Scope: web.Full, Handler: clearing(deleteFilter), Doc: web.Doc{
+		{Method: "DELETE", Path: one + "/filter", Access: rest.ManageEndpoint, Scope: web.Full, Handler: clearing(deleteFilter), Flags: rest.ActsOnEndpoint, Doc: web.Doc{
 			ID: "deleteEndpointFilter", Tag: "Endpoints", Summary: "Remove an endpoint's filter",
 			Description: "The event types and channels still apply.",
 			Responses:   []string{"Done"},
@@ -44,7 +44,7 @@ func handlingRoutes(one string) []rest.Route {
 			Description: "Code and variables can hold secrets, so they need ManageTransformations or ViewEndpointSecret.",
 			Out:         web.Out(200, "Transformation", "The script"),
 		}},
-		{Method: "PATCH", Path: one + "/transformation", Access: rest.ManageTransformations, Scope: web.Full, Handler: patchTransformation, Flags: rest.TakesCode, Doc: web.Doc{
+		{Method: "PATCH", Path: one + "/transformation", Access: rest.ManageTransformations, Scope: web.Full, Handler: patchTransformation, Flags: rest.TakesCode | rest.ActsOnEndpoint, Doc: web.Doc{
 			ID: "patchEndpointTransformation", Tag: "Endpoints", Summary: "Change an endpoint's script",
 			Description: "Code that does not compile or has no handler is refused. The next attempts of waiting messages run the new one. A server without " +
 				"scripts responds 400 with transformations_disabled.",
@@ -65,12 +65,12 @@ func handlingRoutes(one string) []rest.Route {
 			Description: "Secrets are left out.",
 			Out:         web.Out(200, "OAuthState", "The client"),
 		}},
-		{Method: "PUT", Path: one + "/oauth", Access: rest.ManageEndpoint, Scope: web.Full, Handler: putOAuth, Doc: web.Doc{
+		{Method: "PUT", Path: one + "/oauth", Access: rest.ManageEndpoint, Scope: web.Full, Handler: putOAuth, Flags: rest.ActsOnEndpoint, Doc: web.Doc{
 			ID: "setEndpointOAuth", Tag: "Endpoints", Summary: "Set an endpoint's OAuth2 client",
 			Description: "Its attempts then carry an access token in Authorization.",
 			In:          "OAuthIn", Responses: []string{"Done"},
 		}},
-		{Method: "DELETE", Path: one + "/oauth", Access: rest.ManageEndpoint, Scope: web.Full, Handler: clearing(deleteOAuth), Doc: web.Doc{
+		{Method: "DELETE", Path: one + "/oauth", Access: rest.ManageEndpoint, Scope: web.Full, Handler: clearing(deleteOAuth), Flags: rest.ActsOnEndpoint, Doc: web.Doc{
 			ID: "deleteEndpointOAuth", Tag: "Endpoints", Summary: "Remove an endpoint's OAuth2 client",
 			Description: "Its secrets are deleted.",
 			Responses:   []string{"Done"},
@@ -80,7 +80,7 @@ func handlingRoutes(one string) []rest.Route {
 			Description: "They replace the server's for this endpoint.",
 			Out:         web.Out(200, "CA", "The CAs"),
 		}},
-		{Method: "PUT", Path: one + "/ca", Access: rest.ManageEndpoint, Scope: web.Full, Handler: putCA, Doc: web.Doc{
+		{Method: "PUT", Path: one + "/ca", Access: rest.ManageEndpoint, Scope: web.Full, Handler: putCA, Flags: rest.ActsOnEndpoint, Doc: web.Doc{
 			ID: "setEndpointCA", Tag: "Endpoints", Summary: "Set an endpoint's own CAs",
 			Description: "Its client certificate stays.",
 			In:          "CA", Responses: []string{"Done"},
@@ -95,12 +95,12 @@ func handlingRoutes(one string) []rest.Route {
 			Description: "The private key is left out.",
 			Out:         web.Out(200, "MTLSState", "The certificates"),
 		}},
-		{Method: "PUT", Path: one + "/mtls", Access: rest.ManageEndpoint, Scope: web.Full, Handler: putMTLS, Doc: web.Doc{
+		{Method: "PUT", Path: one + "/mtls", Access: rest.ManageEndpoint, Scope: web.Full, Handler: putMTLS, Flags: rest.ActsOnEndpoint, Doc: web.Doc{
 			ID: "setEndpointMTLS", Tag: "Endpoints", Summary: "Set an endpoint's certificates",
 			Description: "Replaces the client certificate. The CAs are kept if ca is omitted, and an empty ca removes them. The endpoint's URL must use https.",
 			In:          "MTLSIn", Responses: []string{"Done"},
 		}},
-		{Method: "DELETE", Path: one + "/mtls", Access: rest.ManageEndpoint, Scope: web.Full, Handler: clearing(deleteMTLS), Doc: web.Doc{
+		{Method: "DELETE", Path: one + "/mtls", Access: rest.ManageEndpoint, Scope: web.Full, Handler: clearing(deleteMTLS), Flags: rest.ActsOnEndpoint, Doc: web.Doc{
 			ID: "deleteEndpointMTLS", Tag: "Endpoints", Summary: "Remove an endpoint's certificates",
 			Description: "Its private key is deleted, and its CAs too.",
 			Responses:   []string{"Done"},
@@ -110,12 +110,12 @@ func handlingRoutes(one string) []rest.Route {
 			Description: "The secret is left out.",
 			Out:         web.Out(200, "SignatureSecret", "The state of the secret"),
 		}},
-		{Method: "PUT", Path: one + "/signature-secret", Access: rest.ManageEndpointSecret, Scope: web.Full, Handler: putFormatSecret, Doc: web.Doc{
+		{Method: "PUT", Path: one + "/signature-secret", Access: rest.ManageEndpointSecret, Scope: web.Full, Handler: putFormatSecret, Flags: rest.ActsOnEndpoint, Doc: web.Doc{
 			ID: "setEndpointSignatureSecret", Tag: "Endpoints", Summary: "Set an endpoint's secret for the account's format",
 			Description: "PUT /v1/signature-format sets the format. The standard signature keeps its own secret.",
 			In:          "SignatureSecretIn", Responses: []string{"Done"},
 		}},
-		{Method: "DELETE", Path: one + "/signature-secret", Access: rest.ManageEndpointSecret, Scope: web.Full, Handler: clearing(deleteFormatSecret), Doc: web.Doc{
+		{Method: "DELETE", Path: one + "/signature-secret", Access: rest.ManageEndpointSecret, Scope: web.Full, Handler: clearing(deleteFormatSecret), Flags: rest.ActsOnEndpoint, Doc: web.Doc{
 			ID: "deleteEndpointSignatureSecret", Tag: "Endpoints", Summary: "Remove an endpoint's secret for the account's format",
 			Description: "The text of its whsec_ secret then signs.",
 			Responses:   []string{"Done"},
@@ -125,7 +125,7 @@ func handlingRoutes(one string) []rest.Route {
 			Description: "Shows which message is first, and how many wait behind it.",
 			Out:         web.Out(200, "Order", "The order"),
 		}},
-		{Method: "PUT", Path: one + "/order", Access: rest.ManageEndpoint, Scope: web.Full, Handler: putOrder, Doc: web.Doc{
+		{Method: "PUT", Path: one + "/order", Access: rest.ManageEndpoint, Scope: web.Full, Handler: putOrder, Flags: rest.ActsOnEndpoint, Doc: web.Doc{
 			ID: "setEndpointOrder", Tag: "Endpoints", Summary: "Order an endpoint's messages",
 			Description: "Turning the order off affects new messages. Messages that already wait are still delivered one at a time.",
 			In:          "OrderIn", Responses: []string{"Done"},

@@ -43,7 +43,7 @@ func pollingRoutes() []rest.Route {
 			Description: "The newest comes first by default.",
 			Params:      []string{"Limit", "Iterator", "Order"}, Out: web.Out(200, "DestinationPage", "Destinations"),
 		}},
-		{Method: "POST", Path: all, Access: rest.ManageEndpoint, Scope: web.Full, Handler: putDestination, Doc: web.Doc{
+		{Method: "POST", Path: all, Access: rest.ManageEndpoint, Scope: web.Full, Handler: putDestination, Flags: rest.ActsOnEndpoint, Doc: web.Doc{
 			ID: "createDestination", Tag: "Polling", Summary: "Create a polling endpoint as a destination",
 			Description: "This is the route of Svix's libraries. The result is the endpoint that createEndpoint makes with polling.",
 			Params:      []string{"IdempotencyKey"}, In: "DestinationIn", Out: web.Out(201, "Destination", "The destination"), Responses: saved,
@@ -53,17 +53,17 @@ func pollingRoutes() []rest.Route {
 			Description: "An endpoint with a URL is none.",
 			Out:         web.Out(200, "Destination", "The destination"),
 		}},
-		{Method: "PUT", Path: one, Access: rest.ManageEndpoint, Scope: web.Full, Handler: putDestination, Doc: web.Doc{
+		{Method: "PUT", Path: one, Access: rest.ManageEndpoint, Scope: web.Full, Handler: putDestination, Flags: rest.ActsOnEndpoint, Doc: web.Doc{
 			ID: "replaceDestination", Tag: "Polling", Summary: "Replace or create a destination",
 			Description: "Absent fields get their defaults.",
 			In:          "DestinationIn", Out: web.Out(200, "Destination", "The destination").Or(201, "Destination", "The destination"), Responses: saved,
 		}},
-		{Method: "PATCH", Path: one, Access: rest.ManageEndpoint, Scope: web.Full, Handler: putDestination, Doc: web.Doc{
+		{Method: "PATCH", Path: one, Access: rest.ManageEndpoint, Scope: web.Full, Handler: putDestination, Flags: rest.ActsOnEndpoint, Doc: web.Doc{
 			ID: "patchDestination", Tag: "Polling", Summary: "Change a destination",
 			Description: "Changes only the given fields; null clears one.",
 			In:          "DestinationPatch", Out: web.Out(200, "Destination", "The destination"), Responses: saved,
 		}},
-		{Method: "DELETE", Path: one, Access: rest.ManageEndpoint, Scope: web.Full, Handler: withPolling(func(c *rest.Call, _ *fanout.Endpoint) error { return remove(c) }), Flags: web.Bulk, Doc: web.Doc{
+		{Method: "DELETE", Path: one, Access: rest.ManageEndpoint, Scope: web.Full, Handler: withPolling(func(c *rest.Call, _ *fanout.Endpoint) error { return remove(c) }), Flags: web.Bulk | rest.ActsOnEndpoint, Doc: web.Doc{
 			ID: "deleteDestination", Tag: "Polling", Summary: "Delete a destination",
 			Description: "Its consumers and its token end with it.",
 			Responses:   []string{"Done"},

@@ -30,7 +30,7 @@ func Routes() []rest.Route {
 			Description: "The newest comes first by default.",
 			Params:      []string{"Limit", "Iterator", "Order", "WithHealth"}, Out: web.Out(200, "EndpointPage", "Endpoints"),
 		}},
-		{Method: "POST", Path: all, Access: rest.ManageEndpoint, Scope: web.Full, Handler: create, Doc: web.Doc{
+		{Method: "POST", Path: all, Access: rest.ManageEndpoint, Scope: web.Full, Handler: create, Flags: rest.ActsOnEndpoint, Doc: web.Doc{
 			ID: "createEndpoint", Tag: "Endpoints", Summary: "Create an endpoint",
 			Description: "An account that is not trusted may use only its verified domains. An application's token also needs ManageEndpointSecret to " +
 				"choose the secret, and its endpoints are restricted. If the server will not call the URL, the header X-Harepost-Warning says why, here and after a change.",
@@ -42,20 +42,20 @@ func Routes() []rest.Route {
 			Description: "Its secret and its headers have routes of their own.",
 			Params:      []string{"WithHealth"}, Out: web.Out(200, "Endpoint", "The endpoint"),
 		}},
-		{Method: "PUT", Path: one, Access: rest.ManageEndpoint, Scope: web.Full, Handler: replace, Doc: web.Doc{
+		{Method: "PUT", Path: one, Access: rest.ManageEndpoint, Scope: web.Full, Handler: replace, Flags: rest.ActsOnEndpoint, Doc: web.Doc{
 			ID: "replaceEndpoint", Tag: "Endpoints", Summary: "Replace or create an endpoint",
 			Description: "Absent fields get their defaults. A new endpoint takes its uid from the body, not from the path. It is restricted if the path may " +
 				"have named a restricted endpoint before.",
 			In: "EndpointUpdate", Out: web.Out(200, "Endpoint", "The endpoint").Or(201, "Endpoint", "The endpoint"),
 			Responses: []string{"Conflict", "StorageFull"},
 		}},
-		{Method: "PATCH", Path: one, Access: rest.ManageEndpoint, Scope: web.Full, Handler: patch, Doc: web.Doc{
+		{Method: "PATCH", Path: one, Access: rest.ManageEndpoint, Scope: web.Full, Handler: patch, Flags: rest.ActsOnEndpoint, Doc: web.Doc{
 			ID: "patchEndpoint", Tag: "Endpoints", Summary: "Change an endpoint",
 			Description: "Changes only the given fields; null clears one. While a header's value is hidden from an application's token, it cannot change " +
 				"the URL, here or with PUT.",
 			In: "EndpointPatch", Out: web.Out(200, "Endpoint", "The endpoint"), Responses: []string{"Conflict", "StorageFull"},
 		}},
-		{Method: "DELETE", Path: one, Access: rest.ManageEndpoint, Scope: web.Full, Handler: remove, Flags: web.Bulk, Doc: web.Doc{
+		{Method: "DELETE", Path: one, Access: rest.ManageEndpoint, Scope: web.Full, Handler: remove, Flags: web.Bulk | rest.ActsOnEndpoint, Doc: web.Doc{
 			ID: "deleteEndpoint", Tag: "Endpoints", Summary: "Delete an endpoint",
 			Description: "Its waiting messages are not sent.",
 			Responses:   []string{"Done"},
@@ -70,7 +70,7 @@ func Routes() []rest.Route {
 			Description: "The private key of an Ed25519 endpoint is never returned.",
 			Out:         web.Out(200, "EndpointSecret", "The current key"),
 		}},
-		{Method: "POST", Path: one + "/secret/rotate", Access: rest.ManageEndpointSecret, Scope: web.Full, Handler: rotateSecret, Doc: web.Doc{
+		{Method: "POST", Path: one + "/secret/rotate", Access: rest.ManageEndpointSecret, Scope: web.Full, Handler: rotateSecret, Flags: rest.ActsOnEndpoint, Doc: web.Doc{
 			ID: "rotateEndpointSecret", Tag: "Endpoints", Summary: "Rotate an endpoint's secret",
 			Description: "Attempts are signed with the old secret too until its grace period ends. At most 10 old secrets can sign.",
 			Params:      []string{"IdempotencyKey"}, OptionalIn: "Rotation", Responses: []string{"Done"},
@@ -81,17 +81,17 @@ func Routes() []rest.Route {
 			Description: "Credentials such as Authorization are only named, and without ViewEndpointSecret all headers.",
 			Out:         web.Out(200, "EndpointHeaders", "The headers"),
 		}},
-		{Method: "PUT", Path: one + "/headers", Access: rest.ManageEndpoint, Scope: web.Full, Handler: replaceHeaders, Doc: web.Doc{
+		{Method: "PUT", Path: one + "/headers", Access: rest.ManageEndpoint, Scope: web.Full, Handler: replaceHeaders, Flags: rest.ActsOnEndpoint, Doc: web.Doc{
 			ID: "replaceEndpointHeaders", Tag: "Endpoints", Summary: "Replace an endpoint's headers",
 			Description: "Headers that are not given are removed, including credentials. An application's token leaves the headers whose values it cannot read.",
 			In:          "HeadersIn", Responses: []string{"Done"},
 		}},
-		{Method: "PATCH", Path: one + "/headers", Access: rest.ManageEndpoint, Scope: web.Full, Handler: patchHeaders, Doc: web.Doc{
+		{Method: "PATCH", Path: one + "/headers", Access: rest.ManageEndpoint, Scope: web.Full, Handler: patchHeaders, Flags: rest.ActsOnEndpoint, Doc: web.Doc{
 			ID: "patchEndpointHeaders", Tag: "Endpoints", Summary: "Change an endpoint's headers",
 			Description: "Removes headers and then sets others. Names match in any case.",
 			In:          "HeadersPatch", Responses: []string{"Done"},
 		}},
-		{Method: "PUT", Path: "/import" + one, Access: rest.Organization, Scope: web.Full, Handler: Import, Doc: web.Doc{
+		{Method: "PUT", Path: "/import" + one, Access: rest.Organization, Scope: web.Full, Handler: Import, Flags: rest.ActsOnEndpoint, Doc: web.Doc{
 			ID: "importEndpoint", Tag: "Endpoints", Summary: "Import an endpoint",
 			Description: "Replaces the endpoint, or creates it with this id and createdAt.",
 			Params:      []string{"ImportedEndpoint"}, In: "EndpointImport",

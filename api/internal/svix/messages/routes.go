@@ -22,14 +22,14 @@ func Routes() []rest.Route {
 			Params: []string{"WithContent", "IdempotencyKey"}, In: "MessageIn", Out: web.Out(202, "Message", "The message"),
 			Responses: []string{"Conflict", "RateLimited", "StorageFull"},
 		}},
-		{Method: "POST", Path: endpoint + "/send-example", Access: rest.Organization, Scope: web.Full, Handler: sendExample, Doc: web.Doc{
+		{Method: "POST", Path: endpoint + "/send-example", Access: rest.Organization, Scope: web.Full, Handler: sendExample, Flags: rest.ActsOnEndpoint, Doc: web.Doc{
 			ID: "sendExample", Tag: "Messages", Summary: "Send an example",
 			Description: "Creates a message for this endpoint alone, whose filters apply. A disabled endpoint gets 400 with endpoint_disabled, and an event " +
 				"type without that example 400 with invalid_scheme. The response has no content in payload.",
 			Params: []string{"IdempotencyKey"}, In: "Example", Out: web.Out(200, "Message", "The message"),
 			Responses: []string{"RateLimited", "StorageFull"},
 		}},
-		{Method: "POST", Path: endpoint + "/send-test", Access: rest.CreateAttempts, Scope: web.Full, Handler: newTester().send, Doc: web.Doc{
+		{Method: "POST", Path: endpoint + "/send-test", Access: rest.CreateAttempts, Scope: web.Full, Handler: newTester().send, Flags: rest.ActsOnEndpoint, Doc: web.Doc{
 			ID: "sendTestEvent", Tag: "Messages", Summary: "Send a test event",
 			Description: "Creates a message for this endpoint alone, whatever its filters. An application may send 10 in a row, and then one every 6 " +
 				"seconds. A disabled endpoint gets 400 with generic_error. The response has no content in payload.",

@@ -35,6 +35,8 @@ const (
 	Polls
 	// OpensPortal marks a route that makes a portal's token, which can do only what its maker can.
 	OpensPortal
+	// ActsOnEndpoint marks a route that changes or tests an endpoint, which is futile once its application has moved.
+	ActsOnEndpoint
 
 	LargeResponse = web.LargeResponse
 )
