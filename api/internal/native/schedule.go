@@ -1,7 +1,6 @@
 package native
 
 import (
-	"bytes"
 	"cmp"
 	"encoding/base64"
 	"errors"
@@ -82,7 +81,7 @@ func (h *Handlers) storeSchedule(c *web.Call, id string, whole bool) error {
 	if c.HTTP.IsPost() && len(c.HTTP.Request.Header.Peek(web.HeaderIdempotencyKey)) > 0 {
 		in.Warn("Idempotency-Key is ignored here, so a retry makes a second schedule: choose the schedule's id, with PUT /v1/schedules/{id}")
 	}
-	if size := in.Field("body_bytes"); size.Given() && string(size.Raw) != "0" && q.send != nil && !bytes.Contains(q.send, []byte(`"body"`)) {
+	if size := in.Field("body_bytes"); size.Given() && string(size.Raw) != "0" && q.send != nil && !fields.ParseBody(q.send, 0).Has("body") {
 		in.Warn("the schedule now sends no body: its send was replaced by one that was read from the API, which shows neither body nor headers")
 	}
 	w, err := in.Finish()
