@@ -20,6 +20,10 @@ type Provider struct {
 	// ResponseUse is a clause for a provider whose ordinary requests may need the handler's response.
 	ResponseUse string
 
+	// secretPrefix begins every secret of a provider that shows its secret only once the inbox's URL exists.
+	// People then begin with a placeholder, which is accepted with a warning.
+	secretPrefix string
+
 	NeedsVerifyToken bool // its handshake has a token of its own
 	Retries          bool // it repeats a request that was refused
 	retriesOnly5xx   bool // but none that got a 4xx

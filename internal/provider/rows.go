@@ -28,7 +28,7 @@ const (
 
 // All lists the providers, including NameNone but not NameCustom.
 var All = []*Provider{{
-	Name: "stripe", Title: "Stripe", SecretName: "signing secret", Retries: true,
+	Name: "stripe", Title: "Stripe", SecretName: "signing secret", secretPrefix: standardPrefix, Retries: true,
 	Setup: "Add the URL as a webhook endpoint in Stripe's Workbench, which then shows the signing secret (whsec_…).",
 	Rules: hmacRules(Rules{
 		Header: "Stripe-Signature", SignedText: "{timestamp}.{body}", Encoding: "hex", Layout: "t={timestamp},v1={signature}", Separator: ",",

@@ -62,13 +62,12 @@ func refusePrefixes(what string, prefixes ...string) func(string) (string, error
 	}
 }
 
-// SecretWarning says why a stored secret is probably not the provider's, or returns "". Stripe shows the
-// secret only once the inbox's URL exists, so people begin with a placeholder.
+// SecretWarning says why a stored secret is probably not the provider's, or returns "".
 func (p *Provider) SecretWarning(secret string) string {
-	if p.Name != "stripe" || strings.HasPrefix(secret, standardPrefix) {
+	if strings.HasPrefix(secret, p.secretPrefix) {
 		return ""
 	}
-	return "the secret lacks the prefix whsec_, so Stripe's requests will be refused: set the endpoint's signing secret once Stripe shows it"
+	return fmt.Sprintf("the secret lacks the prefix %s, so %s's requests will be refused: set the endpoint's %s once %[2]s shows it", p.secretPrefix, p.Title, p.SecretName)
 }
 
 var twilioSID = regexp.MustCompile(`^(AC|SK)[0-9a-f]{32}$`)
