@@ -95,8 +95,11 @@ func (srv *Server) stepDown(ctx context.Context, to, problem, remedy string) boo
 func (srv *Server) leaveOutage(ctx context.Context, now time.Time) bool {
 	list, _ := private.Of(srv.engine).Conditions.Watched()
 	outage := outageToLeave(&list, srv.cfg.NodeID, now)
+	if outage == nil {
+		return false
+	}
 	members := srv.cluster.adapter.Status().Members
-	if outage == nil || len(members) < 2 {
+	if len(members) < 2 {
 		return false
 	}
 	to := ""
