@@ -16,20 +16,21 @@ func (v *View) LacksApproval(ep *fanout.Endpoint) bool {
 // IsRestricted reports whether ep reaches only the addresses of a restricted endpoint. The other effects of
 // a restriction, such as a customer's budget, depend on ByCustomer alone.
 func (s *endpoints) IsRestricted(v *View, ep *fanout.Endpoint) bool {
-	return ep.ByCustomer || s.opts.RestrictAll && v.LacksApproval(ep)
+	return ep.ByCustomer || s.needsApproval(v, ep)
+}
+
+func (s *endpoints) needsApproval(v *View, ep *fanout.Endpoint) bool {
+	return s.opts.RestrictAll && v.LacksApproval(ep)
 }
 
 // NeedsApproval reports whether only Options.RestrictAll restricts ep. If its application cannot be read,
 // ep counts as a customer's.
 func (s *Service) NeedsApproval(a account.ID, ep *fanout.Endpoint) bool {
-	if !s.endpoints.opts.RestrictAll {
-		return false
-	}
 	view, err := s.ViewByID(a, ep.App)
 	if err != nil {
 		view = &View{}
 	}
-	return view.LacksApproval(ep)
+	return s.needsApproval(view, ep)
 }
 
 // mayRecreate reports whether an upsert of the missing endpoint ref may bring back a customer's URL.
