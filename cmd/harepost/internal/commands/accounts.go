@@ -1,7 +1,6 @@
 package commands
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -55,11 +54,14 @@ func (c *accountsCreateCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	if c.Trusted {
 		in["trusted"] = true
 	}
-	var a client.NewAccount
+	var a struct {
+		client.NewAccount
+		Warnings []string
+	}
 	if err := api.Call(sh.Ctx, http.MethodPost, accountsRoute, in, &a); err != nil {
 		return err
 	}
-	view.Warn(sh, warningsOf(api)...)
+	view.Warn(sh, a.Warnings...)
 	p := terminal.PainterFor(sh.Out)
 	err := view.Printf(sh, api, "%s  %s\n%s  %s\n%s  %s\n", p.Dim("account       "), a.AccountID,
 		p.Dim("API key       "), a.APIKey, p.Dim("signing secret"), a.SigningSecret)
@@ -161,18 +163,15 @@ func (c *accountsSetCmd) change() client.AccountChange {
 
 // Run changes the account.
 func (c *accountsSetCmd) Run(sh *terminal.Shell, api *remote.Session) error {
-	if err := accountView.Show(sh, api, http.MethodPatch, accountsRoute.Object("account", c.ID), c.change()); err != nil {
+	var a struct {
+		client.Account
+		Warnings []string
+	}
+	if err := api.Call(sh.Ctx, http.MethodPatch, accountsRoute.Object("account", c.ID), c.change(), &a); err != nil {
 		return err
 	}
-	view.Warn(sh, warningsOf(api)...)
-	return nil
-}
-
-// warningsOf returns the warnings in the body of the last response.
-func warningsOf(api *remote.Session) []string {
-	var body struct{ Warnings []string }
-	_ = json.Unmarshal(api.Raw(), &body) // the command has decoded it before
-	return body.Warnings
+	view.Warn(sh, a.Warnings...)
+	return accountView.Print(sh, api, a.Account)
 }
 
 type accountsDeleteCmd struct {
