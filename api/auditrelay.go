@@ -45,16 +45,26 @@ func (s *Server) askPeer(ctx context.Context, node, method, path string, body []
 
 // servePeer handles a request on the cluster port.
 func (s *Server) servePeer(ctx *fasthttp.RequestCtx) {
-	switch path := ctx.URI().PathOriginal(); {
-	case HandedOn(ctx) || string(path) != notePath && string(path) != conditionsPath && string(path) != journalPath:
+	if HandedOn(ctx) { // a client's request, whatever its path
 		s.serveCall(ctx, true)
-	case string(path) == conditionsPath:
+		return
+	}
+	switch string(ctx.URI().PathOriginal()) {
+	case notePath:
+		s.serveNote(ctx)
+	case conditionsPath:
 		s.serveConditions(ctx)
-	case string(path) == journalPath:
+	case journalPath:
 		s.serveJournal(ctx)
-	case private.Of(s.engine).Audit.Accept(s.env.Context, ctx.PostBody()) != nil: // the sender logs it and retries
-		ctx.SetStatusCode(fasthttp.StatusServiceUnavailable)
 	default:
-		ctx.SetStatusCode(fasthttp.StatusNoContent)
+		s.serveCall(ctx, true)
+	}
+}
+
+// serveNote adds another node's note to the audit trail. That node logs a failure, and retries.
+func (s *Server) serveNote(ctx *fasthttp.RequestCtx) {
+	ctx.SetStatusCode(fasthttp.StatusNoContent)
+	if err := private.Of(s.engine).Audit.Accept(s.env.Context, ctx.PostBody()); err != nil {
+		ctx.SetStatusCode(fasthttp.StatusServiceUnavailable)
 	}
 }
