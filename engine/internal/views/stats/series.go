@@ -5,16 +5,21 @@ import (
 	"time"
 )
 
-// A week is reported in blocks of hours.
+// A day is reported by the hour, and a week in blocks of hours.
 const (
+	dayHours   = Buckets
 	blockHours = 6
-	weekHours  = 7 * Buckets
+	weekHours  = 7 * dayHours
 )
 
 // A series holds the buckets of one account, or of the server. No two have the same hour.
 //
 // An hour that is over a day old is merged into the first hour of its block. Releases that know
 // only the last day read such a bucket as an expired hour.
+//
+// An entry's hour comes from the system clock, which may have jumped. The trusted time, core.TrustedNow,
+// ignores such a jump. A bucket is merged or dropped only if it is old by both, so that one entry from a
+// wrong clock cannot erase the week.
 type series struct {
 	current bucket // the last one used
 	others  []byte // encoded; replaced, never changed
@@ -41,7 +46,7 @@ func (s *series) at(hour int64, trusted func() time.Time) *bucket {
 // one, and in its block for a week. The times in the log are not strictly in order, and may come
 // from a wrong clock.
 func (s *series) moveTo(hour, trusted int64) {
-	kept := make([]bucket, 1, Buckets+weekHours/blockHours)
+	kept := make([]bucket, 1, dayHours+weekHours/blockHours)
 	kept[0].slot = hour
 	for b := range s.buckets {
 		if !withinDay(b.slot, hour) && !withinDay(b.slot, trusted) {
@@ -93,6 +98,6 @@ func (s *series) expire(now, trusted time.Time) bool {
 	return !inWeek
 }
 
-func withinDay(x, y int64) bool { return max(x-y, y-x) < Buckets }
+func withinDay(x, y int64) bool { return max(x-y, y-x) < dayHours }
 
 func inWeekUpTo(hour, last int64) bool { return hour <= last && last-hour < weekHours }
