@@ -12,6 +12,9 @@ import (
 // doors are the types through which callers reach the services. Each lists the methods that callers
 // need, and the service documents them. An alias of the service would export all its methods for
 // ever. A door with the field engine also has methods in deprecated.go.
+//
+// go doc hides the methods of an unexported interface, so each door's comment names them. The interfaces
+// stay unexported, because an exported one could never gain a method.
 type doors struct {
 	catalog   Catalog
 	messages  Messages
@@ -50,6 +53,13 @@ func (e *Engine) Schedules() *Schedules { return &e.doors.schedules }
 func (e *Engine) Receivers() *Receivers { return &e.doors.receivers }
 
 // A Catalog keeps applications, endpoints and event types, and links organizations to accounts.
+//
+// [github.com/harepost/harepost/engine/internal/objects/catalog.Service] documents its methods:
+//   - App, Apps, CreateApp, CreateAppWithReply, UpdateApp, DeleteApp, OperationalApp
+//   - Endpoint, EndpointOrDeleted, Endpoints, CreateEndpoint, CreateEndpointWithReply, ImportEndpoint,
+//     UpdateEndpoint, RotateSecret, DeleteEndpoint
+//   - EventType, EventTypes, CreateEventType, ImportEventTypes, UpdateEventType, DeleteEventType
+//   - OrgName, AccountOfOrgName, TokenSecret, StoredTokenSecret, Response, SaveResponse
 type Catalog struct {
 	catalogMethods
 	engine *Engine
@@ -90,6 +100,9 @@ type catalogMethods interface {
 }
 
 // Messages creates messages, which are delivered to the endpoints of an application.
+//
+// [github.com/harepost/harepost/engine/internal/intake/messages.Service] documents its methods:
+//   - Create, SendExample, SendTest, Resend, AwaitCreations
 type Messages struct {
 	messageMethods
 	engine *Engine
@@ -104,6 +117,11 @@ type messageMethods interface {
 }
 
 // History reads and expunges the messages of applications and their attempts.
+//
+// [github.com/harepost/harepost/engine/internal/views/history.Service] documents its methods:
+//   - Message, Messages, MessagesOfEndpoint, Search, Summary, Destinations, DestinationsAndSkipped
+//   - Attempt, AttemptsOfMessage, AttemptsOfEndpoint, Stats
+//   - ExpungePayload, ExpungeResponse
 type History struct{ historyMethods }
 
 type historyMethods interface {
@@ -125,6 +143,9 @@ type historyMethods interface {
 }
 
 // Tasks starts and finds the jobs that resend messages to an endpoint, or expunge an application's.
+//
+// [github.com/harepost/harepost/engine/internal/operations/jobs.Tasks] documents its methods:
+//   - Start, Count, Get, List
 type Tasks struct{ taskMethods }
 
 type taskMethods interface {
@@ -135,6 +156,9 @@ type taskMethods interface {
 }
 
 // Queues manages named queues. A send joins one with Params.Queue.
+//
+// [github.com/harepost/harepost/engine/internal/objects/queues.Service] documents its methods:
+//   - Get, List, Change, Delete
 type Queues struct{ queueMethods }
 
 type queueMethods interface {
@@ -145,6 +169,9 @@ type queueMethods interface {
 }
 
 // Schedules stores schedules, whose runs become deliveries at the times of a cron expression.
+//
+// [github.com/harepost/harepost/engine/internal/operations/schedules.Service] documents its methods:
+//   - NewID, Get, List, Matching, Update, SetPaused, RunNow, Delete
 type Schedules struct {
 	scheduleMethods
 	engine *Engine
@@ -163,6 +190,12 @@ type scheduleMethods interface {
 
 // Receivers manages stored credentials and signature formats, previews scripts and filters, and shows
 // the order of an endpoint.
+//
+// [github.com/harepost/harepost/engine/internal/operations/receivers.Service] documents its methods:
+//   - Credential, Credentials, PutCredential, DeleteCredential, Certificates
+//   - SignatureFormat, SetSignatureFormat, DeleteSignatureFormat, SetFormatSecret
+//   - Sample, FilterEvent, TryScript, CheckScript
+//   - Order, Skip
 type Receivers struct {
 	receiverMethods
 	engine *Engine
@@ -190,6 +223,9 @@ type receiverMethods interface {
 }
 
 // Objects reads and changes the objects of a kind that needs no service of its own.
+//
+// [github.com/harepost/harepost/engine/internal/objects/catalog.Objects] documents its methods:
+//   - Get, List, Update, Delete
 type Objects[T any] struct{ objectMethods[T] }
 
 type objectMethods[T any] interface {
