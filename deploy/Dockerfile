@@ -16,13 +16,15 @@ ARG VERSION
 ARG COMMIT
 ARG TARGETARCH
 RUN GOARCH=$TARGETARCH tools/build.sh /out/harepost
+RUN mkdir /out/licenses && cp LICENSE /out/licenses/ && tools/licenses.sh /out/harepost >/out/licenses/THIRD-PARTY-LICENSES
 RUN mkdir -p /out/root /out/system && mkdir -m 0700 /out/root/data /out/root/backup && mkdir -m 1777 /out/system/tmp
 
-# The image contains only the program, the CA certificates, a temporary folder, and empty
-# directories for data and backups. A named volume takes its owner from those: the runtime user.
+# The image contains only the program, its licenses, the CA certificates, a temporary folder, and
+# empty directories for data and backups. A named volume takes its owner from those: the runtime user.
 FROM scratch
 COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/
 COPY --from=build /out/harepost /harepost
+COPY --from=build /out/licenses /licenses
 # Copy the parents, because some builders do not apply the mode to the top directory.
 COPY --from=build /out/system /
 COPY --from=build --chown=65532:65532 /out/root /

@@ -39,6 +39,7 @@ for platform in ${PLATFORMS:-linux/amd64 linux/arm64 darwin/amd64 darwin/arm64};
 		"$work/host" completion $shell >"$dir/completions/harepost.$shell"
 	done
 	cp README.md CHANGELOG.md LICENSE "$dir"
+	tools/licenses.sh "$dir/harepost" >"$dir/THIRD-PARTY-LICENSES"
 	cp internal/script/worker/globals/cldr/LICENSE "$dir/LICENSE-CLDR"
 	if [ "${platform%/*}" = linux ]; then cp deploy/systemd/harepost.service deploy/systemd/harepost.socket "$dir"; fi
 	# When root unpacks the archive, the files must not belong to the builder's user id.

@@ -1,7 +1,9 @@
 package e2e
 
 import (
+	"debug/buildinfo"
 	"net/http"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"runtime"
@@ -38,7 +40,7 @@ func TestDistArchiveIsCompleteAndHasTheProgramOfImageAndTests(t *testing.T) {
 	}
 	run(out, "tar -xzf "+name+".tar.gz")
 	dir := filepath.Join(out, name)
-	const files = "CHANGELOG.md LICENSE LICENSE-CLDR README.md completions/harepost.bash completions/harepost.fish " +
+	const files = "CHANGELOG.md LICENSE LICENSE-CLDR README.md THIRD-PARTY-LICENSES completions/harepost.bash completions/harepost.fish " +
 		"completions/harepost.zsh harepost harepost.service harepost.socket"
 	if got := run(dir, "find * -type f -size +0 | sort"); got != files {
 		t.Errorf("the archive has %s, want %s", got, files)
@@ -48,6 +50,19 @@ func TestDistArchiveIsCompleteAndHasTheProgramOfImageAndTests(t *testing.T) {
 	}
 
 	shipped := filepath.Join(dir, "harepost")
+	licenses, err := os.ReadFile(filepath.Join(dir, "THIRD-PARTY-LICENSES"))
+	must.NoError(t, err)
+	info, err := buildinfo.ReadFile(shipped)
+	must.NoError(t, err)
+	wanted := []string{"The Go Authors", "Fabrice Bellard", "Mozilla Public License", "UNICODE LICENSE", ": NOTICE\n"}
+	for _, module := range info.Deps {
+		wanted = append(wanted, "== "+module.Path+"@"+module.Version+": ")
+	}
+	for _, text := range wanted {
+		if !strings.Contains(string(licenses), text) {
+			t.Errorf("THIRD-PARTY-LICENSES lacks %q", text)
+		}
+	}
 	settings := buildSettings(t, shipped)
 	must.Equal(t, "CGO_ENABLED of the archive's program", settings["CGO_ENABLED"], "0")
 	must.Equal(t, "build settings of the tested program", buildSettings(t, harnesstest.Program(t)), settings)

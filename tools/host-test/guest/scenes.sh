@@ -144,13 +144,14 @@ stand_in_for_go() {
 	mkdir -p clone/tools
 	cp -r deploy .dockerignore clone/
 	ln bin/harepost clone/program
-	touch clone/go.{mod,sum}
+	touch clone/go.{mod,sum} clone/LICENSE
 	cat >clone/tools/build.sh <<-'SCRIPT'
 		#!/bin/sh -e
 		test ! -e deploy/docker/.env # the admin token must not reach the build
 		mkdir -p "${1%/*}" && cp program "$1"
 	SCRIPT
-	chmod +x clone/tools/build.sh
+	echo '#!/bin/sh' >clone/tools/licenses.sh
+	chmod +x clone/tools/{build,licenses}.sh
 }
 
 in_container() { docker compose exec -T harepost /harepost "$@"; }
