@@ -324,7 +324,7 @@ host-test: build ## run production.md and the Docker section under a real system
 	tools/host-test/run.sh
 
 .PHONY: lint-release
-lint-release: ## actionlint and shellcheck on the release's workflow and scripts
+lint-release: ## actionlint and shellcheck on the workflows and scripts
 	actionlint .github/workflows/*.yml
 	shellcheck tools/licenses.sh tools/vuln.sh tools/build.sh tools/release.sh tools/sized-tests.sh tools/concurrent-packages.sh .ci/run \
 		tools/host-test/*.sh tools/host-test/guest/*.sh test/e2e/docs/testdata/production/neighbours.sh

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Checks reachable code for known vulnerabilities, and fails if it finds any. If the
-# database is unreachable, it prints a warning and succeeds.
+# database is unreachable, it prints a warning, and fails only with HAREPOST_TEST_STRICT=true.
 set -uo pipefail
 cd "$(dirname "$0")/.."
 
@@ -13,6 +13,6 @@ wait # for tee
 if [ "$status" -ne 0 ] && grep -q '^govulncheck: fetching vulnerabilities: .*dial\|^govulncheck: fetching vulnerabilities: .*proxyconnect' "$errors"; then
 	echo
 	echo "*** NOT CHECKED: the vulnerability database cannot be reached from this machine."
-	exit 0
+	[ "${HAREPOST_TEST_STRICT:-}" = true ] || exit 0
 fi
 exit "$status"

@@ -1,4 +1,4 @@
-# A tag such as v1.2.0 makes a release. CONTRIBUTING.md has the steps before and after it.
+# A tag such as v1.2.0 makes a release. docs/contributing/releasing.md has the steps before and after it.
 name: release
 
 on:
@@ -30,6 +30,10 @@ jobs:
           check-latest: true
           cache: false
       - uses: mamba-org/setup-micromamba@v2
+      - name: Look for known vulnerabilities
+        run: make vuln
+        env:
+          HAREPOST_TEST_STRICT: "true" # an unreachable database fails
       - name: Run make release-check, after installing its tools
         run: sudo env PATH="$PATH" .ci/run release-check
 
