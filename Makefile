@@ -41,26 +41,30 @@ RACETEST  := $(if $(HAVE_RACE),CGO_ENABLED=1 $(GOTEST) $(RACEFLAGS),$(GOTEST))
 .DEFAULT_GOAL := help
 .PHONY: compat demo-cluster dead-letters retention openapi-client api-docs help demo build test race lint fuzz crash torture model bench profile microbench microbench-smoke benchstat vuln clean no-race program test-long test-e2e format vet staticcheck signs cluster-torture cluster-catchup
 
-help: ## list the targets
-	@awk -F ' ## ' '/^[a-z0-9-]+:.* ## / { sub(/:.*/, "", $$1); printf "  %-16s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
-	@echo
-	@echo "Variables: PKG=./wal  TESTFLAGS='-run Torn -v'  FUZZTIME=30s  PGO=off (faster builds)"
-	@echo "           N=30 (crash, torture)  N=200 (cluster-torture)  N=1000 (delivery-model)  N=1000000 (retention, cluster-catchup)  STEPS=1000000 (model)  COUNT=5 (race)  COUNT=10 (microbench)"
-	@echo "           BENCH=Apply (microbench)  OLD=before.txt NEW=out/bench.txt (benchstat)  BENCHFLAGS='--rounds 5 --html out/report.html'"
+# A target is listed if its line ends with two number signs, one of these groups, a colon and a text.
+HELP_GROUPS := everyday checks clients generators campaigns benchmarks release
+help: ## everyday: list the targets
+	@for group in $(HELP_GROUPS); do \
+		echo "$$group:"; \
+		awk -F " ## $$group: " '/^[a-z0-9-]+:/ && NF == 2 { sub(/:.*/, "", $$1); printf "  %-22s %s\n", $$1, $$2 }' $(MAKEFILE_LIST); \
+		echo; \
+	done
+	@echo "Variables: PKG=./wal  TESTFLAGS='-run Torn -v'  PGO=off (faster builds)  BENCHFLAGS='--rounds 5'"
+	@echo "A target's text names its other variables, with their defaults. docs/contributing/checks.md has more."
 
 demo demo-cluster: PGO := off
-demo: build ## watch a real server deliver, retry and replay webhooks
+demo: build ## everyday: watch a real server deliver, retry and replay webhooks
 	bin/harepost demo
 
-demo-cluster: build ## kill the leader of three nodes under load, and show that nothing is lost
+demo-cluster: build ## everyday: kill the leader of three nodes under load, and show that nothing is lost
 	bin/harepost demo --cluster
 
-build: ## build bin/harepost
+build: ## everyday: build bin/harepost
 	@echo "Building bin/harepost. The first build takes a few minutes on two cores."
 	@tools/progress.sh tools/build.sh bin/harepost
 
 .PHONY: dist
-dist: ## build archives for Linux and macOS, or PLATFORMS=linux/arm64, with checksums in out/dist
+dist: ## release: build archives for Linux and macOS, or PLATFORMS=linux/arm64, with checksums in out/dist
 	tools/dist.sh out/dist
 
 # The folder decides a test's tier: test/e2e has a target of its own. Many tests wait for sockets
@@ -68,7 +72,7 @@ dist: ## build archives for Linux and macOS, or PLATFORMS=linux/arm64, with chec
 QUICK = $(shell go list ./... | sed -e '\|/test/e2e|d' -e 's|^github.com/harepost/harepost|.|')
 
 # Less garbage collection makes the tests faster.
-test: program ## the quick tests of all packages or PKG=./wal, and smoke tests of the program
+test: program ## everyday: the quick tests of all packages or PKG=./wal, and smoke tests of the program
 	@echo "Running the tests. The first run compiles them, which takes a few minutes on two cores."
 	@GOGC=400 tools/progress.sh $(GOTEST) -short -p 4 -parallel 8 $(TESTFLAGS) $(call GIVEN,PKG,$(QUICK))
 
@@ -85,7 +89,7 @@ $(TIMED): export HAREPOST_TEST_PROGRAM := $(SHIPPED)
 # Tests with these names run only in `make release-check`.
 RELEASE_TESTS := ^Test(ReleaseCheck|OlderRelease)
 
-test-e2e: ## the tests of test/e2e: real servers, crashes, clusters, upgrades and the docs
+test-e2e: ## checks: the tests of test/e2e: real servers, crashes, clusters, upgrades and the docs
 	$(GOTEST) -parallel 6 -timeout 30m -skip '$(RELEASE_TESTS)' $(TESTFLAGS) $(call GIVEN,PKG,./test/e2e/...)
 
 # The tests of traces link it themselves, from the packages that this has compiled.
@@ -98,7 +102,7 @@ released:
 	tools/released.sh
 
 test-long: export GOGC := 400
-test-long: program ## the tests that `make test` skips or shrinks, or all of PKG=./wal, in full size
+test-long: program ## checks: the tests that `make test` skips or shrinks, or all of PKG=./wal, in full size
 	packages=$$(tools/sized-tests.sh $(QUICK)) && $(GOTEST) -p 4 -parallel 8 -timeout 30m $(call GIVEN,PKG,$$packages) $(TESTFLAGS)
 
 # The other folders are left to `make release-check`.
@@ -106,7 +110,7 @@ CONCURRENT = $(shell tools/concurrent-packages.sh $(filter ./wal% ./engine% ./ra
 .PHONY: test-race race-packages test-tools
 test-race: export GOGC := 400
 test-race: export GORACE := atexit_sleep_ms=0
-test-race: no-race program ## the quick tests of wal, engine, raftstore and transport, or of PKG=./api, under the race detector
+test-race: no-race program ## checks: the quick tests of wal, engine, raftstore and transport, or PKG=./api, with the race detector
 	$(RACETEST) -short -p 3 -parallel 4 -timeout 30m $(TESTFLAGS) $(call GIVEN,PKG,$(CONCURRENT))
 
 # Only compiles what test-race needs, so that CI can do it while other tests wait.
@@ -114,13 +118,13 @@ race-packages:
 	CGO_ENABLED=1 go list $(RACEFLAGS) -export -test $(CONCURRENT) >/dev/null
 
 # They read files outside their module, which the cache does not see.
-test-tools: ## the tests of the module in tools, which also check the chart, the alerts and the dashboard
+test-tools: ## checks: the tests of the module in tools, which also check the chart, the alerts and the dashboard
 	go test -C tools -vet=off -count=1 ./...
 
 # One step at a time, because the benchmarks' tests need the machine alone.
 .PHONY: release-check
 release-check: export HAREPOST_RELEASE_CHECK := true
-release-check: build collector ## the checks that are too slow for every commit; `.ci/run release-check` installs their tools
+release-check: build collector ## release: the checks that are too slow for every commit; `.ci/run release-check` installs their tools
 	$(MAKE) test-e2e browser-test HAREPOST_TEST_PROGRAM=$(SHIPPED)
 	HAREPOST_TEST_PROGRAM=$(SHIPPED) $(GOTEST) -count=1 -p 1 -parallel 4 -timeout 60m -run '$(RELEASE_TESTS)' ./test/e2e/...
 	$(MAKE) race COUNT=1 PKG='$(QUICK)'
@@ -133,7 +137,7 @@ release-check: build collector ## the checks that are too slow for every commit;
 # optimisation and debug information are left out, for speed.
 PLATFORMS  ?= darwin/arm64 windows/amd64
 CROSSFLAGS := -gcflags='all=-N -l -dwarf=false'
-cross: ## compile the program and all tests for macOS and Windows, or PLATFORMS=darwin/amd64
+cross: ## release: compile the program and all tests for macOS and Windows, or PLATFORMS=darwin/amd64
 	@set -e; for platform in $(PLATFORMS); do \
 		echo "compile for $$platform"; \
 		export CGO_ENABLED=0 GOOS=$${platform%/*} GOARCH=$${platform#*/}; \
@@ -141,7 +145,7 @@ cross: ## compile the program and all tests for macOS and Windows, or PLATFORMS=
 		go build $(CROSSFLAGS) -ldflags='-s -w' -o /dev/null ./cmd/harepost; \
 	done
 
-cross-types: ## only type-check them, in a fraction of the time
+cross-types: ## checks: only type-check them, in a fraction of the time
 	@go build -C tools -o ../bin/typecheck ./typecheck
 	@set -e; for platform in $(PLATFORMS); do \
 		echo "type-check for $$platform"; \
@@ -149,11 +153,11 @@ cross-types: ## only type-check them, in a fraction of the time
 	done
 
 PORTABLE = $(shell git grep -lE '^//go:build.*portable' -- '*.go' | xargs -n1 dirname | sort -u | sed 's|^|./|')
-test-portable: ## the socket and file code of macOS and Windows, tested here with the build tag portable
+test-portable: ## checks: the socket and file code of macOS and Windows, tested here with the build tag portable
 	$(GOTEST) -tags portable -short $(TESTFLAGS) $(PORTABLE)
 
 test-portable-program: export HAREPOST_TEST_PROGRAM := $(CURDIR)/bin/test/portable/harepost
-test-portable-program: ## the log, the demos, a kill and a restore on that code
+test-portable-program: ## release: the log, the demos, a kill and a restore on that code
 	go build -tags portable -ldflags=-w -o "$$HAREPOST_TEST_PROGRAM" ./cmd/harepost
 	$(GOTEST) -tags portable -short $(TESTFLAGS) ./wal
 	$(GOTEST) -tags portable -run 'TestDemo|TestClusterDemoLoses|TestKilledServers|TestRestoreFills' $(TESTFLAGS) ./test/e2e ./cmd/harepost/internal/demo
@@ -167,7 +171,7 @@ program:
 	@PGO=off COMMIT=test tools/progress.sh tools/build.sh bin/test/new
 	@if cmp -s bin/test/new bin/test/harepost; then rm bin/test/new; else mv bin/test/new bin/test/harepost; fi
 
-race: program ## run all tests in full size COUNT=5 times under the race detector
+race: program ## campaigns: run all tests in full size COUNT=5 times under the race detector
 ifneq ($(HAVE_RACE),yes)
 	@echo "make race needs a C compiler (CC=$$(go env CC))" >&2; exit 1
 endif
@@ -182,7 +186,7 @@ ifneq ($(HAVE_RACE),yes)
 	@test "$$HAREPOST_TEST_STRICT" != true
 endif
 
-lint: format vet staticcheck signs ## gofmt, vet, staticcheck and tools/signs; `make -k lint` continues after a failure
+lint: format vet staticcheck signs ## everyday: gofmt, vet, staticcheck and tools/signs; `make -k lint` continues after a failure
 
 format:
 	@unformatted=$$(find . -name '*.go' -not -path './out/*' -not -path '*/node_modules/*' | xargs gofmt -l); if [ -n "$$unformatted" ]; then echo "gofmt would change:"; echo "$$unformatted"; exit 1; fi
@@ -202,7 +206,7 @@ signs:
 
 # All but compat-names is a selection from `make test` and `make test-e2e`.
 .PHONY: compat-names
-compat: compat-names ## check compatibility with every release: Go names, commands, config, routes, JSON, metrics, the outbox, the chart, stored data
+compat: compat-names ## checks: check compatibility with every release
 	$(GOTEST) -count=1 -run 'TestCompat|TestServerOpensDataOf|TestStoredApplicationsOpen' -skip TestCompatGoNames \
 		$(shell git grep -lE '^func (TestCompat|TestServerOpensDataOf|TestStoredApplicationsOpen)' -- '*_test.go' ':!tools' | xargs -n1 dirname | sort -u | sed 's|^|./|')
 
@@ -214,82 +218,82 @@ compat-names:
 CAMPAIGNS := crash full-disk cluster-torture outbox-torture restore-torture cluster-catchup torture model delivery-model
 $(CAMPAIGNS): export HAREPOST_SEED ?= new
 
-fuzz: ## run every fuzz target for FUZZTIME=30s
+fuzz: ## campaigns: run every fuzz target for FUZZTIME=30s
 	tools/fuzz.sh $(FUZZTIME)
 
-crash: ## test kills, power cuts and corruption N=30 times (overnight: N=1000)
+crash: ## campaigns: test kills, power cuts and corruption N=30 times (overnight: N=1000)
 	HAREPOST_CRASH_N=$(N) go test -count=1 -timeout 0 -v -run 'Crash|Kill|Cut|Torn|Flip' $(TESTFLAGS) $(PKG)
 
 .PHONY: full-disk
-full-disk: ## fill N=30 disks of random size (or DISK_MIB=1024) with a backlog, which must drain (as root)
+full-disk: ## campaigns: fill N=30 disks of random size (or DISK_MIB=1024) with a backlog, which must drain (as root)
 	HAREPOST_CRASH_N=$(N) HAREPOST_DISK_MIB=$(DISK_MIB) go test -count=1 -timeout 0 -parallel 4 -v -run TestFullDiskCampaign $(TESTFLAGS) ./test/e2e
 
-cluster-torture: ## inject N=200 kills, pauses, partitions and disk faults into three loaded nodes; OTHER=path starts with that earlier build, and adds upgrades and downgrades (as root, each node gets its own network and RAM disk: about 8 GiB for N=200)
+cluster-torture: ## campaigns: inject N=200 faults into three loaded nodes; OTHER=path adds upgrades (as root: 8 GiB of memory)
 	@mkdir -p out
 	HAREPOST_TORTURE_N=$(call GIVEN,N,200) HAREPOST_TORTURE_OTHER=$(abspath $(OTHER)) HAREPOST_TORTURE_JSON=$(CURDIR)/out/cluster-torture.json \
 		go test -count=1 -timeout 0 -v -run TestClusterLosesNothing $(TESTFLAGS) ./test/e2e/torture
 
 .PHONY: outbox-torture
-outbox-torture: ## kill the leader N=200 times while it reads an outbox, with faults of PostgreSQL and PgBouncer between
+outbox-torture: ## campaigns: kill the leader N=200 times while it reads an outbox, with faults of the database
 	HAREPOST_OUTBOX_N=$(call GIVEN,N,200) go test -count=1 -timeout 0 -v -run TestOutboxLosesAndRepeatsNothing $(TESTFLAGS) ./test/e2e/sources
 
 .PHONY: restore-torture
-restore-torture: ## destroy the disks of N=20 loaded stores of each kind three times, and restore them from SeaweedFS or a directory
+restore-torture: ## campaigns: destroy the disks of N=20 loaded stores of each kind, and restore them
 	HAREPOST_RESTORE_N=$(call GIVEN,N,20) go test -count=1 -timeout 0 -v -run TestRestoresWithSeaweedFS/LostDisk $(TESTFLAGS) ./test/e2e/thirdparty
 
 .PHONY: outbox-backlog
-outbox-backlog: ## drain an outbox of N=1000000 rows, and print the time, the peak memory and the table's size afterwards
+outbox-backlog: ## benchmarks: drain an outbox of N=1000000 rows: time, peak memory and the table's size
 	HAREPOST_OUTBOX_ROWS=$(call GIVEN,N,1000000) go test -count=1 -timeout 0 -v -run TestOutboxDrainsABacklog $(TESTFLAGS) ./test/e2e/sources
 
-cluster-catchup: ## test snapshot catch-up after N=1000000 missed sends, under load and with either side killed (2 GB in TMPDIR, 2 GB of memory, 15 minutes)
+cluster-catchup: ## campaigns: catch up by snapshot after N=1000000 missed sends (2 GB each of disk and memory, 15 minutes)
 	@mkdir -p out
 	HAREPOST_TORTURE_AWAY=$(call GIVEN,N,1000000) HAREPOST_TORTURE_JSON=$(CURDIR)/out/cluster-catchup.json \
 		go test -count=1 -timeout 0 -v -run TestNodeCatchesUpFromSnapshot $(TESTFLAGS) ./test/e2e/torture
 
-torture: ## simulate an hour of three nodes for N=30 seeds (overnight: N=2000); HAREPOST_SEED=... repeats one
+torture: ## campaigns: simulate an hour of three nodes for N=30 seeds (overnight: N=2000); HAREPOST_SEED=... repeats one
 	HAREPOST_SIMULATION_N=$(N) GOGC=400 go test -count=1 -timeout 0 -v -run TestClusterSimulation $(TESTFLAGS) ./raftstore
 
-model: ## check the scheduler and its wheel against their models for STEPS=1000000
+model: ## campaigns: check the scheduler and its wheel against their models for STEPS=1000000
 	HAREPOST_SCHEDULER_STEPS=$(STEPS) HAREPOST_WHEEL_STEPS=$(STEPS) go test -count=1 -timeout 0 -v -run 'AtLength' $(TESTFLAGS) ./scheduler/...
 
 .PHONY: delivery-model
-delivery-model: program ## play N=1000 random scripts of sends, messages and faults, and compare all views with a ledger; then N on a server that drops old data
+delivery-model: program ## campaigns: play N=1000 random scripts of sends, messages and faults, and compare all views with a ledger
 	go test -count=1 -timeout 0 -v $(TESTFLAGS) ./test/model -rapid.checks=$(call GIVEN,N,1000)
 
-bench: build ## compare throughput with a log-only and a stateless forwarder; bin/harepost bench has more scenarios
+bench: build ## benchmarks: compare throughput with a log-only and a stateless forwarder; bin/harepost bench has more scenarios
 	@mkdir -p out
 	bin/harepost bench throughput --dir out $(BENCHFLAGS)
 
-dead-letters: build ## count, replay, stop and purge DEAD=1000000 dead letters, and measure the effect on new sends
+dead-letters: build ## benchmarks: count, replay, stop and purge DEAD=1000000 dead letters, and measure the effect on new sends
 	@mkdir -p out
 	bin/harepost bench dead-letters --dir out --count $(DEAD) $(BENCHFLAGS)
 
-isolation: bench-black-holes bench-noisy-tenant bench-noisy-customer bench-outage bench-backlog bench-many-hosts ## run the six isolation and backlog benchmarks below
+isolation: bench-black-holes bench-noisy-tenant bench-noisy-customer bench-outage bench-backlog bench-many-hosts ## benchmarks: run the six isolation and backlog benchmarks below
 
 BENCHFLAGS_black-holes := --restart
 BENCHFLAGS_noisy-customer := --separately
 .PHONY: isolation bench-black-holes bench-noisy-tenant bench-noisy-customer bench-outage bench-backlog bench-many-hosts bench-messages bench-saas bench-https-hosts
-bench-black-holes: build ## a healthy host among 999 that never respond, also after a kill, BENCHFLAGS='--healthy-rate 200'
-bench-noisy-tenant: build ## ten accounts beside one at a hundred times their rate, BENCHFLAGS='--rounds 1'
-bench-noisy-customer: build ## messages and reads beside an abusive portal token, BENCHFLAGS='--rounds 1 --growth 0'
-bench-outage: build ## a host fails and recovers with less capacity, BENCHFLAGS='--away 20s --excess slow'
-bench-backlog: build ## ten million pending: memory, restart, kill -9 in the drain, BENCHFLAGS='--count 1000000'
-bench-many-hosts: build ## 100,000 host names, BENCHFLAGS='--hosts 10000 --https'
-bench-messages: build ## messages with keys and event ids, BENCHFLAGS=--aged for a store of 90 days
-bench-saas: build ## the highest rate for 10,000 customers behind TLS, BENCHFLAGS='--rate 1000'
-bench-https-hosts: build ## CPU with 3,200 HTTPS hosts against one, BENCHFLAGS='--receivers closing'
+bench-black-holes: build ## benchmarks: a healthy host among 999 that never respond, also after a kill, BENCHFLAGS='--healthy-rate 200'
+bench-noisy-tenant: build ## benchmarks: ten accounts beside one at a hundred times their rate, BENCHFLAGS='--rounds 1'
+bench-noisy-customer: build ## benchmarks: messages and reads beside an abusive portal token, BENCHFLAGS='--rounds 1 --growth 0'
+bench-outage: build ## benchmarks: a host fails and recovers with less capacity, BENCHFLAGS='--away 20s --excess slow'
+bench-backlog: build ## benchmarks: ten million pending: memory, restart, kill -9 in the drain, BENCHFLAGS='--count 1000000'
+bench-many-hosts: build ## benchmarks: 100,000 host names, BENCHFLAGS='--hosts 10000 --https'
+bench-messages: build ## benchmarks: messages with keys and event ids, BENCHFLAGS=--aged for a store of 90 days
+bench-saas: build ## benchmarks: the highest rate for 10,000 customers behind TLS, BENCHFLAGS='--rate 1000'
+bench-https-hosts: build ## benchmarks: CPU with 3,200 HTTPS hosts against one, BENCHFLAGS='--receivers closing'
 bench-black-holes bench-noisy-tenant bench-noisy-customer bench-outage bench-backlog bench-many-hosts bench-messages bench-saas bench-https-hosts:
 	@mkdir -p out
 	bin/harepost bench $(@:bench-%=%) --dir out --output out/$@.json --html out/$@.html $(BENCHFLAGS_$(@:bench-%=%)) $(BENCHFLAGS)
 
-retention: ## measure the time and disk writes of dropping N=1000000 finished deliveries
+retention: ## benchmarks: measure the time and disk writes of dropping N=1000000 finished deliveries
 	HAREPOST_RETAIN_N=$(if $(filter file,$(origin N)),1000000,$(N)) go test -count=1 -timeout 0 -v -run TestRetentionWritesNextToNothing ./engine/state
 
 .PHONY: history
-history: ## store N=10000000 attempts, and as many polled messages, and time their pages
+history: ## benchmarks: store N=10000000 attempts, and as many polled messages, and time their pages
 	HAREPOST_HISTORY_N=$(call GIVEN,N,10000000) go test -run '^$$' -bench Pages -benchtime 200x -timeout 0 -v ./engine/state/internal/history
 
-profile: build ## one round of bench, with CPU profiles of server and forwarders into PROFILES=out/profiles
+profile: build ## benchmarks: one round of bench, with CPU profiles of server and forwarders into PROFILES=out/profiles
 	@mkdir -p $(PROFILES)
 	bin/harepost bench throughput --dir out --rounds 1 --profile-dir $(PROFILES) $(BENCHFLAGS)
 
@@ -298,103 +302,103 @@ profile: build ## one round of bench, with CPU profiles of server and forwarders
 BENCHED = $(shell grep -rl --include='*_test.go' --exclude-dir=tools --exclude-dir=out '^func Benchmark' . | xargs -n1 dirname | sort -u)
 
 # tee hides the exit status of go test, so microbench.ok records success.
-microbench: program ## Go benchmarks matching BENCH=. of all packages or PKG=./wal, COUNT=10 times each, into out/bench.txt
+microbench: program ## benchmarks: Go benchmarks matching BENCH=. of all packages or PKG=./wal, COUNT=10 times each, into out/bench.txt
 	@mkdir -p out
 	@rm -f out/microbench.ok
 	@(go test -run '^$$' -bench '$(BENCH)' -benchmem -count=$(call GIVEN,COUNT,10) -timeout 0 $(TESTFLAGS) $(call GIVEN,PKG,$(BENCHED)) \
 		&& touch out/microbench.ok) | tee out/bench.txt
 	@rm out/microbench.ok 2>/dev/null || { echo "*** a benchmark failed: see above" >&2; exit 1; }
 
-microbench-smoke: program ## run every Go benchmark once
+microbench-smoke: program ## benchmarks: run every Go benchmark once
 	$(GOTEST) -count=1 -run '^$$' -bench . -benchtime 1x -benchmem $(TESTFLAGS) $(call GIVEN,PKG,$(BENCHED))
 
-benchstat: ## compare OLD=before.txt with NEW=out/bench.txt
+benchstat: ## benchmarks: compare OLD=before.txt with NEW=out/bench.txt
 	@if [ ! -f "$(OLD)" ] || [ ! -f "$(NEW)" ]; then \
 		echo "usage: make benchstat OLD=before.txt NEW=out/bench.txt, both from make microbench" >&2; exit 1; fi
 	$(TOOL) benchstat $(OLD) $(NEW)
 
-vuln: ## check reachable code against the Go vulnerability database
+vuln: ## checks: check reachable code against the Go vulnerability database
 	tools/vuln.sh
 
-openapi-client: ## generate clients from the OpenAPI documents with npm and run them against a server
+openapi-client: ## clients: generate clients from the OpenAPI documents with npm and run them against a server
 	tools/openapi-client/run.sh
 
 .PHONY: host-test
-host-test: build ## run production.md and the Docker section under a real systemd and Docker, in an emulated Debian; as root, before a release
+host-test: build ## release: run the production and Docker pages in an emulated Debian, as root
 	tools/host-test/run.sh
 
 .PHONY: lint-release
-lint-release: ## actionlint and shellcheck on the workflows and scripts
+lint-release: ## checks: actionlint and shellcheck on the workflows and scripts
 	actionlint .github/workflows/*.yml
 	shellcheck tools/licenses.sh tools/vuln.sh tools/build.sh tools/release.sh tools/sized-tests.sh tools/concurrent-packages.sh .ci/run \
 		tools/host-test/*.sh tools/host-test/guest/*.sh test/e2e/docs/testdata/production/neighbours.sh
 
 .PHONY: lint-js
-lint-js: ## ESLint and strict type checks of the JavaScript that tools/jscheck/exempt.txt does not list, with npm
+lint-js: ## checks: ESLint and strict type checks of the JavaScript that tools/jscheck/exempt.txt does not list, with npm
 	tools/jscheck/run.sh
 
 .PHONY: svix-clients
-svix-clients: ## run Svix's client libraries and their own tests against a server; SVIX_CHECKOUT=path adds Python
+svix-clients: ## clients: run Svix's client libraries and their own tests against a server; SVIX_CHECKOUT=path adds Python
 	tools/svix-clients/run.sh $(TESTFLAGS)
 
 .PHONY: orms
-orms: ## deliver the outbox rows that Prisma and GORM insert with their defaults, with npm
+orms: ## clients: deliver the outbox rows that Prisma and GORM insert with their defaults, with npm
 	tools/orms/run.sh $(TESTFLAGS)
 
 .PHONY: qstash-client
-qstash-client: ## call every method of QStash's client library against a server, also as three applications do, with npm
+qstash-client: ## clients: call every method of QStash's client library against a server, also as three applications do, with npm
 	tools/npm-test.sh qstash-client $(TESTFLAGS)
 
 .PHONY: docs-libraries
-docs-libraries: ## run the manual's examples that need a library, with npm; DOCS_PYTHONPATH=paths adds Python's
+docs-libraries: ## clients: run the manual's examples that need a library, with npm; DOCS_PYTHONPATH=paths adds Python's
 	tools/docs-libraries.sh $(TESTFLAGS)
 
 .PHONY: qstash-python
-qstash-python: ## run the tests of QStash's Python library from its checkout SOURCE=path against a server, as root
+qstash-python: ## clients: run the tests of QStash's Python library from its checkout SOURCE=path against a server, as root
 	tools/qstash-python/run.sh "$(SOURCE)" $(TESTFLAGS)
 
 .PHONY: receivers
-receivers: ## test OAuth2 with oidc-provider, and signature presets and inboxes with their companies' libraries, with npm
+receivers: ## clients: test OAuth2 with oidc-provider, and signature presets and inboxes with their companies' libraries, with npm
 	tools/npm-test.sh receivers $(TESTFLAGS)
 
 .PHONY: browser-test
-browser-test: ## test the console and the portal in Chromium, with npm; SCREENSHOTS=out/shots keeps pictures
+browser-test: ## checks: test the console and the portal in Chromium, with npm; SCREENSHOTS=out/shots keeps pictures
 	SCREENSHOTS=$(abspath $(SCREENSHOTS)) api/internal/console/browsertest/run.sh $(TESTFLAGS)
 
 .PHONY: console-timing
-console-timing: ## store N=10000000 deliveries, and time the console and the portal in Chromium; DATA=dir keeps the store for the next run
+console-timing: ## benchmarks: time the console and the portal with N=10000000 deliveries; DATA=dir keeps the store
 	N=$(call GIVEN,N,10000000) DATA=$(abspath $(DATA)) api/internal/console/browsertest/run.sh timing.js
 
-api-docs: ## generate both OpenAPI documents from the routes and types, and docs/api-reference.md
+api-docs: ## generators: generate both OpenAPI documents from the routes and types, and docs/api-reference.md
 	$(GOTEST) -count=1 ./api -run '^TestOpenAPIIsFresh$$' -update-openapi
 	go run -C tools ./apidocs ../api/openapi.json > docs/api-reference.md
 
 .PHONY: metric-docs
-metric-docs: ## generate the table in docs/metrics.md from internal/metricdoc/metrics.txt
+metric-docs: ## generators: generate the table in docs/metrics.md from internal/metricdoc/metrics.txt
 	$(GOTEST) -count=1 ./internal/metricdoc -run '^TestManualListsEveryMetric$$' -update-manual
 
 .PHONY: help-docs
-help-docs: program ## generate the tables in docs/settings.md and docs/command-line.md from the program's help
+help-docs: program ## generators: generate the tables in docs/settings.md and docs/command-line.md from the program's help
 	$(GOTEST) -count=1 ./test/e2e/docs -run '^TestManualListsEvery(Flag|Command)$$' -update-manual
 
 .PHONY: manifests
-manifests: ## generate deploy/kubernetes from the Helm chart, and copy the alerts and the dashboard into it
+manifests: ## generators: generate deploy/kubernetes from the Helm chart, and copy the alerts and the dashboard into it
 	tools/manifests.sh
 
 .PHONY: locales
 GLOBALS := internal/script/worker/globals
-locales: ## renew the locale tables of scripts, and the results that their test expects, from the installed Node
+locales: ## generators: renew the locale tables of scripts, and the results that their test expects, from the installed Node
 	node tools/locales/tables.js $(GLOBALS)/cldr
 	TZ=UTC node tools/locales/golden.js $(GLOBALS)/cldr > $(GLOBALS)/testdata/node.jsonl
 
 .PHONY: locales-compare
-locales-compare: ## compare N times as many random expressions of scripts with the installed Node
+locales-compare: ## campaigns: compare N times as many random expressions of scripts with the installed Node
 	mkdir -p out && TZ=UTC node tools/locales/golden.js $(GLOBALS)/cldr $(call GIVEN,N,30) > out/node.jsonl
 	HAREPOST_NODE_RESULTS=$(CURDIR)/out/node.jsonl go test -count=1 -run TestResultsAreThoseOfNode ./$(GLOBALS)
 
 .PHONY: zones
-zones: ## renew the built-in time zone rules from IANA, or FROM=2026f, or FROM=/usr/share/zoneinfo
+zones: ## generators: renew the built-in time zone rules from IANA, or FROM=2026f, or FROM=/usr/share/zoneinfo
 	tools/zones.sh "$(FROM)"
 
-clean: ## remove build and test output
+clean: ## everyday: remove build and test output
 	rm -rf bin out tools/jscheck/node_modules tools/openapi-client/node_modules tools/openapi-client/out tools/qstash-client/node_modules tools/orms/prisma/node_modules tools/receivers/node_modules tools/svix-clients/javascript/node_modules

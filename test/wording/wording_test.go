@@ -50,7 +50,7 @@ func TestUsersReadNoJargon(t *testing.T) {
 				t.Errorf("%s:%d: users read %q: say destination, term, in memory or the leader", path, i+1, m[1])
 			}
 			if phrase := replaced.FindString(line); phrase != "" {
-				t.Errorf("%s:%d: users read %q: CONTRIBUTING.md has the standard words", path, i+1, phrase)
+				t.Errorf("%s:%d: users read %q: docs/contributing/manual.md has the standard words", path, i+1, phrase)
 			}
 			checked++
 		}

@@ -1,5 +1,5 @@
 #!/bin/bash
-# Runs the manual's setup in a guest: see `make host-test` in CONTRIBUTING.md. The scenes are the
+# Runs the manual's setup in a guest: see `make host-test` in docs/contributing/checks.md. The scenes are the
 # functions of guest/scenes.sh. They wait for states, and so hold on a slow machine too.
 set -euo pipefail
 cd "$(dirname "$0")/../.."

@@ -39,7 +39,7 @@ func TestProfileNamesPackagesThatExist(t *testing.T) {
 	must.Equal(t, "the profile has the engine", packages["engine"], true)
 	for name := range packages {
 		if _, err := os.Stat(root + "/" + name); err != nil {
-			t.Errorf("the profile has the package %s, which has moved: renew it as CONTRIBUTING.md says", name)
+			t.Errorf("the profile has the package %s, which has moved: renew it as docs/contributing/checks.md says", name)
 		}
 	}
 }

@@ -19,8 +19,8 @@ var (
 // A page cites tests as `folder: TestA, TestB`, and may repeat a cited name without its folder.
 func TestCitedTestsExist(t *testing.T) {
 	declared := map[string]map[string]bool{} // by folder
-	for _, file := range []string{root + "/ARCHITECTURE.md", root + "/CONTRIBUTING.md", root + "/INVARIANTS.md"} {
-		text := readText(t, file)
+	for _, file := range []string{"ARCHITECTURE.md", "CONTRIBUTING.md", "INVARIANTS.md", "docs/contributing/checks.md", "docs/contributing/recipes.md"} {
+		text := readText(t, root+"/"+file)
 		cited := map[string]bool{}
 		for _, citation := range testCitation.FindAllStringSubmatch(text, -1) {
 			folder := citation[1]
