@@ -2,7 +2,7 @@
 # Checks reachable code for known vulnerabilities, and fails if it finds any. If the
 # database is unreachable, it prints a warning, and fails only with HAREPOST_TEST_STRICT=true.
 set -uo pipefail
-cd "$(dirname "$0")/.."
+cd "$(dirname "$0")/.." || exit
 
 errors=$(mktemp)
 trap 'rm -f "$errors"' EXIT

@@ -83,7 +83,7 @@ func Routes() []rest.Route {
 		}},
 		{Method: "PUT", Path: one + "/headers", Access: rest.ManageEndpoint, Scope: web.Full, Handler: replaceHeaders, Flags: rest.ActsOnEndpoint, Doc: web.Doc{
 			ID: "replaceEndpointHeaders", Tag: "Endpoints", Summary: "Replace an endpoint's headers",
-			Description: "Headers that are not given are removed, including credentials. An application's token leaves the headers whose values it cannot read.",
+			Description: "Headers that are neither given nor listed in sensitive are removed, including credentials. An application's token leaves the headers whose values it cannot read.",
 			In:          "HeadersIn", Responses: []string{"Done"},
 		}},
 		{Method: "PATCH", Path: one + "/headers", Access: rest.ManageEndpoint, Scope: web.Full, Handler: patchHeaders, Flags: rest.ActsOnEndpoint, Doc: web.Doc{
@@ -143,7 +143,7 @@ func Routes() []rest.Route {
 		}},
 		{Method: "PUT", Path: oneOperational + "/headers", Access: rest.Organization, Scope: web.Full, Handler: operational(replaceHeaders), Doc: web.Doc{
 			ID: "replaceOperationalEndpointHeaders", Tag: "Operational webhooks", Summary: "Replace an operational endpoint's headers",
-			Description: "Headers that are not given are removed, including credentials. An application's token leaves the headers whose values it cannot read.",
+			Description: "Headers that are neither given nor listed in sensitive are removed, including credentials. An application's token leaves the headers whose values it cannot read.",
 			In:          "HeadersIn", Responses: []string{"Done", "StorageFull"},
 		}},
 	})
