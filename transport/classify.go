@@ -68,7 +68,7 @@ func obeyDiscord(head *responseHead, res *Result) {
 		return
 	}
 	if number, ok := parseDecimal(head.retryAfter); ok && isMilliseconds(number, resetSeconds) {
-		res.RetryAfter, res.HasRetryAfter = roundWait(number/1000), true
+		res.RetryAfter, res.HasRetryAfter = roundWait(max(number/1000, resetSeconds)), true // the guess may be wrong
 		return
 	}
 	if len(head.retryAfter) > 0 && res.HasRetryAfter {

@@ -163,6 +163,7 @@ func TestDiscordsRetryAfterIsHonouredInEitherUnit(t *testing.T) {
 		{"a bucket in seconds", 429, "65", "64.57", 65},
 		{"a long limit in seconds", 429, "1337", "64.57", 1337},
 		{"the most seconds beside a short bucket", 429, "60", "2", 60},
+		{"never less than both headers ask for", 429, "120", "60", 60},
 		{"Retry-After is shorter", 429, "3", "60", 3},
 		{"no Retry-After", 429, "", "2.5", 3},
 		{"no Retry-After, and a wait that was rounded down", 429, "", "0.000", 1},
