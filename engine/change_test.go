@@ -356,3 +356,22 @@ func TestJobThatKeepsRetriesCountsItsResults(t *testing.T) {
 		c.verify()
 	})
 }
+
+func TestRunThatKeepsRetriesSendsNothingUnsubscribed(t *testing.T) {
+	withClinic(t, nil, func(c *clinic) {
+		c.reply("/a", replyUnavailable)
+		ep := c.addEndpoint(fanout.Endpoint{Target: targetOf(c.t, clinicHost+"/a")})
+		msg := c.create("{}")
+		letPass(time.Second)
+		c.reply("/a", nil)
+		c.changeEndpoint(ep, func(e *fanout.Endpoint) { e.Channels = []string{"other"} })
+		_, err := c.e.Change(c.t.Context(), c.a, c.delivery(msg, ep).ID, &Change{NextAttemptAt: time.Now(), KeepRetries: true})
+		c.check(err)
+		letPass(time.Second)
+		must.Equal(c.t, "the status after the run", c.delivery(msg, ep).Status, StatusRetrying)
+		c.resend(msg, ep)
+		letPass(time.Second)
+		must.Equal(c.t, "the status after a resend, which names the endpoint", c.delivery(msg, ep).Status, StatusDelivered)
+		c.verify()
+	})
+}

@@ -30,6 +30,7 @@ const (
 const (
 	resendsHavePlan = 1 << iota
 	resendsByCustomer
+	resendsByChange // since protocol.Release0_7
 	resendsFlagsEnd
 )
 
@@ -91,6 +92,7 @@ type Resends struct {
 	Plan    int64
 
 	ByCustomer bool // the application's customer asked for the last of them
+	ByChange   bool // a change that keeps the retries asked for it, and no resend to this endpoint
 }
 
 // Any reports whether the delivery has been resent.
@@ -104,6 +106,9 @@ func (r *Resends) append(dst []byte) []byte {
 	if r.ByCustomer {
 		flags |= resendsByCustomer
 	}
+	if r.ByChange {
+		flags |= resendsByChange
+	}
 	dst = binary.AppendUvarint(binary.AppendUvarint(dst, uint64(r.Waiting)), uint64(r.Made))
 	return binary.AppendVarint(append(binary.AppendVarint(dst, r.Due), flags), r.Plan)
 }
@@ -115,6 +120,7 @@ func readResends(r *wire.Reader) Resends {
 		r.Fail()
 	}
 	rs.HasPlan, rs.ByCustomer, rs.Plan = flags&resendsHavePlan != 0, flags&resendsByCustomer != 0, r.Varint()
+	rs.ByChange = flags&resendsByChange != 0
 	return rs
 }
 

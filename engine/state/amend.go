@@ -76,7 +76,7 @@ func (ap *applier) amend(b *writeBatch, cmd *command.Amend, c *command.Control, 
 	}
 	next.Lane.Destination, next.URL, w.UpdatedAt = rec.Destination(), rec.Target.URLHash(), c.At
 	if cmd.KeepRetries && next.Due < was.Due {
-		w.Resends = delivery.Resends{Waiting: 1, Made: w.Resends.Made, Due: next.Due, HasPlan: true, Plan: was.Due}
+		w.Resends = delivery.Resends{Waiting: 1, Made: w.Resends.Made, Due: next.Due, HasPlan: true, Plan: was.Due, ByChange: true}
 	} else if err := setDue(&w, was.Due, next.Due, m.From == 0); err != nil {
 		return false, err
 	}

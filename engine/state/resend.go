@@ -72,7 +72,7 @@ func (ap *applier) redeliver(b *writeBatch, c *command.Control, record []byte, b
 		}
 	}
 	w.Resends.Waiting++
-	w.UpdatedAt, w.Resends.Due, w.Resends.ByCustomer = c.At, next.Due, byCustomer
+	w.UpdatedAt, w.Resends.Due, w.Resends.ByCustomer, w.Resends.ByChange = c.At, next.Due, byCustomer, false
 	if next.URL, err = ap.putRetrying(b, &w, nil, next); err != nil {
 		return err
 	}

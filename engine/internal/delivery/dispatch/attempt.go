@@ -214,6 +214,13 @@ func (w *attempter) isManual() bool {
 	return w.found.Row.Resends.Waiting > 0 || w.record.Message.Manual
 }
 
+// isResend reports whether a person has chosen the current message for its endpoint, which overrides the
+// endpoint's subscription and filter. Trying the retries early does not.
+func (w *attempter) isResend() bool {
+	rs := &w.found.Row.Resends
+	return rs.Waiting > 0 && !rs.ByChange || w.record.Message.Manual
+}
+
 // Attempts whose handshakes wait for the CPU may have about one slot in handshakeSlotShare. Further
 // deliveries that need a new connection are deferred, and leave the slots to kept connections.
 const handshakeSlotShare, minHandshakesWaiting = 16, 4

@@ -36,7 +36,7 @@ func (w *attempter) resolveMessage(now time.Time) error {
 	switch {
 	case ep.Disabled:
 		w.route.ending = endpointDisabled
-	case !w.isManual() && !ep.Subscribes(part.EventType, part.Channels):
+	case !w.isResend() && !ep.Subscribes(part.EventType, part.Channels):
 		w.route.ending = unsubscribed
 	}
 	undecided := w.awaitsFilter() // a miss takes precedence over those endings, which are failures

@@ -55,7 +55,7 @@ func (t *filterTurns) match(ep *fanout.Endpoint, e *filter.Event) (bool, error) 
 // the first planned one since the acceptance or a replay, so a retry means that the message has passed.
 func (w *attempter) awaitsFilter() bool {
 	row := &w.found.Row
-	return w.record.Message.Undecided && w.route.endpoint.Filter != nil && !w.isManual() && row.Count-row.Base <= row.Resends.Made
+	return w.record.Message.Undecided && w.route.endpoint.Filter != nil && !w.isResend() && row.Count-row.Base <= row.Resends.Made
 }
 
 // finishFilter sets w.route.ending unless the request's body passes the endpoint's present filter.
