@@ -3,6 +3,7 @@ package engine
 import (
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"github.com/harepost/harepost/engine/internal/core"
@@ -57,6 +58,9 @@ func (e *Engine) acceptEvent(ctx context.Context, body []byte, policy Policy, or
 	term := e.core.Term()
 	if err := e.Ready(); err != nil && (!errors.Is(err, ErrStorageFull) || e.space.IsShort()) {
 		return Receipt{}, err
+	}
+	if orderingKey != "" { // an event does not wait for those that fail at a former URL
+		orderingKey = fmt.Sprintf("%s_%x", orderingKey, e.opts.Events.Target.URLHash())
 	}
 	return e.sendInTerm(ctx, OperatorAccount, term, &Send{
 		Target:  *e.opts.Events.Target,

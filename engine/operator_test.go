@@ -19,6 +19,7 @@ import (
 
 	"github.com/harepost/harepost/client/webhook"
 	"github.com/harepost/harepost/test/harnesstest"
+	"github.com/harepost/harepost/test/must"
 )
 
 // Event types, as receivers see them.
@@ -378,4 +379,24 @@ func TestOperatorKeysEndWithAdminToken(t *testing.T) {
 	o.Events.Target = nil
 	reopen("token and events removed", new(""), ErrUnauthorized)
 	reopen("the first token again", new("first"), ErrUnauthorized)
+}
+
+func TestEventsToACorrectedURLDoNotWaitForTheOldOne(t *testing.T) {
+	withClinic(t, func(o *Options) { o.Events.Target = new(targetOf(t, clinicHost+"/wrong")) }, func(c *clinic) {
+		c.reply("/wrong", replyUnavailable)
+		report := func() Status {
+			letPass(time.Minute) // the operator's account is created
+			policy := Policy{MaxAttempts: 20, BaseDelay: time.Hour, MaxDelay: time.Hour, Timeout: time.Second}
+			r, err := c.e.acceptEvent(c.t.Context(), []byte("{}"), policy, "one_subject", nil)
+			c.check(err)
+			letPass(time.Second)
+			d, err := c.e.Delivery(c.t.Context(), OperatorAccount, r.ID, ReadOptions{})
+			c.check(err)
+			return d.Status
+		}
+		must.Equal(c.t, "the event to the wrong URL", report(), StatusRetrying)
+		c.opts.Events.Target = new(targetOf(c.t, clinicHost+"/right"))
+		c.restart()
+		must.Equal(c.t, "the next event", report(), StatusDelivered)
+	})
 }

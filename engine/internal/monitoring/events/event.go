@@ -58,7 +58,9 @@ func (ev *event) accountID() account.ID {
 func (ev *event) orderingKey() string {
 	family, _, _ := strings.Cut(ev.Type, ".")
 	switch {
-	case ev.Destination != "" && ev.Type != eventLag && ev.Type != eventLagCleared:
+	case ev.Type == eventLag || ev.Type == eventLagCleared:
+		return fmt.Sprintf("lag_%s_%x", ev.AccountID, ev.lane().Destination)
+	case ev.Destination != "":
 		return fmt.Sprintf("%s_%x", ev.AccountID, ev.lane().Destination)
 	case ev.Condition != nil:
 		return ev.Condition.ID
