@@ -151,6 +151,12 @@ func TestDeadEndpointKeepsFailingWhenItsHistoryIsDropped(t *testing.T) {
 
 	s.restart()
 	wantFailing()
+
+	s.skip(10 * time.Hour) // its last retry
+	s.drain()
+	s.skip(48 * time.Hour)
+	s.check(s.e.retention.DropExpired(t.Context(), s.e.state()))
+	s.awaitHealth(ep, customer.Idle, 0)
 }
 
 func TestAccountIsWarnedBeforeItsQueuesRunOut(t *testing.T) {

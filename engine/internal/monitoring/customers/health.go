@@ -119,7 +119,8 @@ func (s *Service) droppedFailures(a account.ID, ep *fanout.Endpoint, storedFrom 
 		return first
 	}
 	// After a restart the statistics know only that the last attempt has failed, and not when.
-	if ep.FailingSince.Before(storedFrom) && s.stats.IsSuspect(stats.Subject{Account: a, ID: ep.ID}) {
+	until, isSuspect := s.stats.SuspectUntil(stats.Subject{Account: a, ID: ep.ID})
+	if ep.FailingSince.Before(storedFrom) && isSuspect && (now.Before(until) || waiting > 0) {
 		return ep.FailingSince
 	}
 	return time.Time{}

@@ -77,7 +77,9 @@ func (s *Service) previewRestriction(sv *condition.Survey) (summary string, err 
 			}
 		})
 	}
-	err = s.eachAccount(account.ID(sv.Account), func(a account.ID) error { return s.eachUnapproved(a, check) })
+	err = panics.Catch(func() error { // the checks must not outlast the survey
+		return s.eachAccount(account.ID(sv.Account), func(a account.ID) error { return s.eachUnapproved(a, check) })
+	})
 	checks.Wait()
 	summary = fmt.Sprintf("--restrict-endpoints would block %s.", phrase.Plural(blocked.Load(), "endpoint", "endpoints"))
 	if n := unchecked.Load(); n > 0 {

@@ -180,6 +180,14 @@ func (c *Collector) IsSuspect(endpoint Subject) bool {
 	return found
 }
 
+// SuspectUntil returns the time a day after an endpoint's last failure or planned retry, if its last attempt has failed.
+func (c *Collector) SuspectUntil(endpoint Subject) (until time.Time, isSuspect bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	s, isSuspect := c.suspectsOf(endpoint.Account)[endpoint.ID]
+	return time.UnixMilli(s.until), isSuspect
+}
+
 // CountSuspects returns how many endpoints of an account have failed their last attempt.
 func (c *Collector) CountSuspects(a account.ID) int {
 	c.mu.Lock()
