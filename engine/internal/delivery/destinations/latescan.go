@@ -96,10 +96,14 @@ func (r *Reporter) scanLate(ctx context.Context) error {
 		return nil
 	}
 	s := lateScan{Reporter: r, ctx: ctx, tallies: make(map[state.Lane]*tally)}
-	if err := s.walk(); err != nil {
-		return err
+	err := s.walk()
+	if err == nil {
+		err = s.judgeAll()
 	}
-	return s.judgeAll()
+	if err != nil {
+		r.forgetLate() // or its warnings would outlast their deliveries; task_stalled reports the error
+	}
+	return err
 }
 
 // walk fills the tallies.
