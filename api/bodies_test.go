@@ -184,3 +184,19 @@ func TestSmallChunkedBodyDoesNotWaitForSlowUploads(t *testing.T) {
 		t.Errorf("%d %s", resp.StatusCode, text)
 	}
 }
+
+func TestRequestThatWaitsForMemoryIsNotDisplaced(t *testing.T) {
+	t.Parallel()
+	s := startServer(t, Options{BatchBytes: mebi, RequestBytes: mebi, AccountBodyBytes: mebi, BodyBytesPerSecond: 1, ReadTimeout: time.Hour, bodyWait: time.Hour}, nil)
+	key := s.account()
+	s.client.CloseIdleConnections()
+	s.awaitIdle(0)
+	s.head("/v1/send/batch", key, "Transfer-Encoding: chunked")
+	s.awaitBodyBytes("a slow upload holds the account's share", mebi)
+	s.head("/v1/send/batch", key, "Transfer-Encoding: chunked")
+	eventually(t, "both connections are busy", func() bool {
+		isOpen := s.conns.Stats().Open == 2
+		s.conns.AdvanceIdle(time.Second)
+		return isOpen && s.conns.Stats().Idle == 0
+	})
+}

@@ -171,8 +171,7 @@ func (s *Server) handleOnLeader(c *web.Call) error {
 			transferred = s.proxy.enter()
 		}
 		if term != 0 && transferred == nil {
-			err := handleLocally(c)
-			s.proxy.running.Add(-1)
+			err := s.proxy.handleEntered(c)
 			switch {
 			case errors.Is(err, engine.ErrNotLeader): // nothing was done
 			case c.IsCurrent(term, err):
@@ -215,6 +214,12 @@ func (s *Server) handleOnLeader(c *web.Call) error {
 		}
 		tried, sendErr = "", nil
 	}
+}
+
+// handleEntered is handleLocally for a call that enter has counted as running.
+func (p *proxy) handleEntered(c *web.Call) error {
+	defer p.running.Add(-1) // also after a panic
+	return handleLocally(c)
 }
 
 // explainMissingRoute returns a 409 if the leader has refused a forwarded call because its release

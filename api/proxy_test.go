@@ -394,3 +394,12 @@ func TestProxyTimeout(t *testing.T) {
 	s := startServer(t, Options{Dev: true, Cluster: c, NodeID: "n1", ProxyTimeout: 30 * time.Millisecond}, nil)
 	s.do("POST", "/v1/send", "hp_live_x", "{}").refused(503, "outcome unknown")
 }
+
+func TestPanicOnTheLeaderDoesNotDelayLaterTransfers(t *testing.T) {
+	t.Parallel()
+	s := startNode(t, leading())
+	key := s.account()
+	s.routeOf(matrixRequest{method: "GET", target: "/v1/keys"}).Handle = func(*web.Call) error { panic("a bug") }
+	s.do("GET", "/v1/keys", key, "").refused(500)
+	must.Equal(t, "the running handlers", s.proxy.running.Load(), int64(0))
+}

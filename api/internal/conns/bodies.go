@@ -108,11 +108,9 @@ func (c *Conn) ReserveBody(p Payer, n int64) bool {
 			b.refusedCustomers.Inc()
 			return false
 		}
-	case p.Unverified && !c.reserveInboxBody(p, n, wait), !p.Unverified && !c.awaitBody(p, n, wait):
+	case p.Unverified && !c.reserveInboxBody(p, n, wait), !p.Unverified && !c.reserveOwnBody(p, n, wait):
 		b.refused.Inc()
 		return false
-	case p != Anonymous && !p.Unverified:
-		c.markBusy()
 	}
 	b.mu.Lock() // another request may release the body
 	c.body.owner = p
@@ -139,9 +137,18 @@ func (c *Conn) awaitBody(p Payer, n int64, wait time.Duration) bool {
 	return true
 }
 
+// reserveOwnBody is awaitBody for an account, or for nobody. An account's request is not displaced while it waits.
+func (c *Conn) reserveOwnBody(p Payer, n int64, wait time.Duration) bool {
+	if p != Anonymous {
+		c.SetPayer(p)
+		c.markBusy()
+	}
+	return c.awaitBody(p, n, wait)
+}
+
 func (c *Conn) reserveInboxBody(p Payer, n int64, wait time.Duration) bool {
-	if c.tracker.bodies.reserve(p, n) {
-		return true
+	if isReserved := c.tracker.bodies.reserve(p, n); isReserved || c.body.hasLastChunk {
+		return isReserved
 	}
 	for range max(wait/stallWait, 1) {
 		if c.displaceStalled(p, n) {
