@@ -107,6 +107,7 @@ async function toastResult(api, { job_id: id }) {
 /** Returns words such as "1 of 3 delivered", for a job that has the results of its attempts. */
 function describeAttempts({ done, attempts: { delivered, failed, waiting } }) {
   const counted = delivered + failed + waiting;
+  if (counted === 0) return "No delivery was waiting for a retry.";
   return `${number(delivered)} of ${counted < done ? "the first " : ""}${number(counted)} delivered` +
     (failed > 0 ? `, ${number(failed)} failed again` : "") + (waiting > 0 ? `, ${number(waiting)} to go.` : ".");
 }
@@ -150,7 +151,7 @@ function state({ status, resend, change, attempts }) {
   if (status === "done" && change?.keep_retries) { // the job has only asked for the attempts
     if (attempts?.failed > 0) return badge("warn", "Failed again");
     if (attempts?.waiting > 0) return badge("info", "Attempting");
-    return attempts ? badge("good", "Delivered") : badge("neutral", "Done");
+    return attempts?.delivered > 0 ? badge("good", "Delivered") : badge("neutral", "Done");
   }
   if (resend?.queued) return badge("neutral", "Queued");
   if (resend?.throttled) return badge("neutral", "Throttled");
