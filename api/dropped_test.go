@@ -42,6 +42,12 @@ func TestScheduleThatIsWrittenBackKeepsItsCredentials(t *testing.T) {
 	must.Equal(t, "the credential of /v2", target.next(t).header.Get("Authorization"), "Bearer other")
 	v2(other.url, "***").wantWarning(200, maskWarning)
 
+	s.do("POST", "/v2/schedules/"+target.url, key, "", "Upstash-Cron: "+leapDay, "Upstash-Schedule-Id: c",
+		"Upstash-Forward-X-Token: s3cret", "Upstash-Redact-Fields: header[X-Token]").want(200)
+	readRedacted := func() string { return s.do("GET", "/v1/schedules/c?include=payload", key, "").body }
+	s.do("PUT", "/v1/schedules/c", key, readRedacted()).wantParts(200, maskWarning)
+	must.Equal(t, "a redacted value is revealed", strings.Contains(readRedacted(), "s3cret"), false)
+
 	s.do("PUT", path, key, strings.ReplaceAll(read, target.url, other.url)).wantParts(200, maskWarning)
 	s.do("POST", path+"/run", key, "").want(202)
 	must.Equal(t, "the credential at another origin", other.next(t).header.Get("Authorization"), "***")
@@ -139,7 +145,8 @@ func TestInboxHidesReceivedCredentialsFromSmallerScopes(t *testing.T) {
 	url := s.do("POST", "/api/v1/inbox", key, `{"uid":"orders","provider":"none"}`).want(201)["url"].(string)
 	s.do("POST", app+"/endpoint", key, `{"uid":"worker","polling":true}`).want(201)
 	pollToken := s.do("POST", "/api/v1/auth/app/orders/poller/worker/token/rotate", key, `{}`).want(200)["token"].(string)
-	s.do("POST", url[strings.Index(url, "/in/"):], "", `{}`, "X-Api-Key: s3cret", "X-Auth-Token: s3cret", "X-Shop: plain").want(200)
+	s.wantRaw("POST "+url[strings.Index(url, "/in/"):]+" HTTP/1.1\r\nHost: x\r\nConnection: close\r\nContent-Length: 2\r\n"+
+		"X-Api-Key: s3cret\r\nX-Auth-Token: s3cret\r\nX-Shop: plain\r\n\r\n{}", 200)
 	message := s.listed(key, app+"/msg")[0].(map[string]any)["id"].(string)
 	f := func(token, path string, secrets int) {
 		t.Helper()

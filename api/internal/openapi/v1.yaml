@@ -81,6 +81,11 @@ components:
       description: The request's X-Request-Id if it is valid, otherwise a generated id
       schema: {type: string, pattern: '^[0-9A-Za-z_.:/=+-]{1,128}$'}
       example: '3f9c0d51a7e2b846'
+    X-Harepost-Warning:
+      x-every-response: true
+      description: Present if the request asks for a dry run at a route that has none, and was carried out
+      schema: {type: string, maxLength: 2048}
+      example: dry_run is ignored, because this route has no dry run
     Retry-After: {required: true, description: Whole seconds to wait before retrying, schema: {type: integer, minimum: 1, maximum: 60}, example: 1}
     Allow:
       required: true

@@ -57,10 +57,11 @@ func warnOfMasks(headers []engine.Header, w *jsondec.Warnings) {
 //
 // A credential that the account may not send was dropped by the parser, so it cannot be kept either.
 func KeepMasked(old, send *engine.ScheduledSend, w *jsondec.Warnings) {
-	keepMasked(old.Headers, send.Headers, isSameOrigin(&old.Target, &send.Target) && old.QStash.Group == send.QStash.Group, w)
+	staysRedacted := old.QStash.Redact == "" || old.QStash.Redact == send.QStash.Redact // or the kept value could be read
+	keepMasked(old.Headers, send.Headers, staysRedacted && isSameOrigin(&old.Target, &send.Target) && old.QStash.Group == send.QStash.Group, w)
 	keepInCallback := func(old, callback *engine.Callback) {
 		if old != nil && callback != nil {
-			keepMasked(old.Headers, callback.Headers, isSameOrigin(&old.Target, &callback.Target), w)
+			keepMasked(old.Headers, callback.Headers, staysRedacted && isSameOrigin(&old.Target, &callback.Target), w)
 		} else if callback != nil {
 			warnOfMasks(callback.Headers, w)
 		}

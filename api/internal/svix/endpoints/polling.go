@@ -205,6 +205,7 @@ func putDestination(c *rest.Call) error {
 		UID: rest.ReadUID(in.Field("uid"), fanout.EndpointPrefix), EventTypes: c.ReadTypeNames(in.Field("eventTypes", "filterTypes"), 0, maxEventTypes),
 		Channels: rest.ReadSet(in.Field("channels"), 0, rest.MaxChannels, rest.ReadChannel), Metadata: rest.ReadMetadata(in.Field("metadata")),
 	}}
+	c.Warn(in.IgnoredTwin("eventTypes", "filterTypes"))
 	e, created, err := update(c, !partial, restriction{}, func(c *rest.Call, e *fanout.Endpoint) error {
 		e.Polling, e.Version = true, max(e.Version, 1)
 		set(s, &e.Disabled, status.Text() == "disabled", "status")
