@@ -313,7 +313,8 @@ func TestDocumentedSvixLimits(t *testing.T) {
 			sc.do(op.method, target, sc.key, "{}").wantInvalid("body." + name)
 		}
 		for name, field := range op.bodySchema().Properties {
-			if name != "warnings" { // only the response has it, where it shares its schema with the request
+			// Only the response has warnings, where it shares its schema with the request. Releases have accepted any sensitive.
+			if name != "warnings" && name != "sensitive" {
 				sc.probeField(op, target, name, field.Value)
 			}
 		}

@@ -57,9 +57,9 @@ func TestVerifyDomainHidesNameServerAddress(t *testing.T) {
 		t.Fatal(err)
 	}
 	server := mute.LocalAddr().String()
-	verify(server, 300*time.Millisecond, "looking up _harepost-challenge.your-app.com failed: no name server answered in time")
+	verify(server, 300*time.Millisecond, "looking up _harepost-challenge.your-app.com failed: no name server answered in time; try again later")
 	mute.Close()
-	verify(server, patience, "looking up _harepost-challenge.your-app.com failed: no name server could be reached")
+	verify(server, patience, "looking up _harepost-challenge.your-app.com failed: no name server could be reached; try again later")
 }
 
 // No file contains the text of an API key, with or without encryption. That includes used and

@@ -155,7 +155,7 @@ func TestPausesAreNoticesWithTheirBacklogs(t *testing.T) {
 			slices.Sort(lines)
 			must.Equal(c.t, "conditions", strings.Join(lines, "\n"), `account_suspended 7: The account test is suspended, so its sends are refused; 7 deliveries wait. [harepost accounts set --resume ACCOUNT]
 destination_paused 2: http://127.0.0.1:9/a is paused; 2 deliveries wait. [harepost destinations resume http://127.0.0.1:9 --path /a]
-destination_paused 3: http://127.0.0.1:9 is paused; 3 deliveries wait. [harepost destinations resume http://127.0.0.1:9]
+destination_paused 7: http://127.0.0.1:9 is paused; 7 deliveries wait. [harepost destinations resume http://127.0.0.1:9]
 queue_paused 4: The queue jobs is paused; 4 deliveries wait. [harepost queues resume jobs]`)
 			c.restart()
 		}

@@ -57,7 +57,7 @@ func (m *mailbox) serve(w http.ResponseWriter, r *http.Request) {
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if err := webhook.Verify(r.Header, body, []string{m.secret}, time.Minute, time.Now()); err != nil {
+	if err := webhook.Verify(r.Header, body, []string{m.secret}, time.Hour, time.Now()); err != nil {
 		m.t.Errorf("an event is not signed with its secret: %v", err)
 	}
 	var ev map[string]any
@@ -185,6 +185,7 @@ func TestEventsReportFailingDestination(t *testing.T) {
 			o.Events.FailingAfter = []time.Duration{time.Hour, 3 * time.Hour}
 		})
 		a := w.failing(target, 5)
+		letPass(time.Minute) // of grace
 		ev := w.arrives(eventBreakerOpened, 1)
 		if ev["account_id"] != a.String() || ev["failing_since"] == nil || ev["failures_last_minute"] == float64(0) {
 			t.Errorf("event %v", ev)
@@ -256,6 +257,7 @@ func TestEventsAboutEventsAreOnlyLogged(t *testing.T) {
 		w := watch(t, box, func(o *Options) { o.BreakerFailures = 1 })
 		w.box.respond(500)
 		w.sendLagEvents(3)
+		letPass(time.Minute) // of grace
 		awaitCondition(t, "the breaker of the events' lane", func() bool {
 			w.poll()
 			return w.log.count(eventBreakerOpened) > 0

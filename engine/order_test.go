@@ -448,8 +448,7 @@ func TestOrderingKeyReleasesShareCommits(t *testing.T) {
 	}
 }
 
-// Only the first delivery of an ordering key counts as pending in its lane.
-func TestPendingCountsOnlyHeadOfOrderingKey(t *testing.T) {
+func TestPendingIncludesDeliveriesBehindAnOrderingKey(t *testing.T) {
 	t.Parallel()
 	ctx := context.Background()
 	asked, respond := make(chan struct{}, 1), make(chan struct{})
@@ -465,11 +464,11 @@ func TestPendingCountsOnlyHeadOfOrderingKey(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	for range 3 {
+	for pending := int64(3); pending > 0; pending-- {
 		<-asked
 		list, err := e.DestinationsOf(ctx, a, refTo(target))
-		if err != nil || len(list) != 1 || list[0].Pending != 1 || list[0].InFlight != 1 {
-			t.Errorf("the destination is %+v, %v; want 1 pending and in flight", list, err)
+		if err != nil || len(list) != 1 || list[0].Pending != pending || list[0].InFlight != 1 {
+			t.Errorf("the destination is %+v, %v; want %d pending and 1 in flight", list, err, pending)
 		}
 		respond <- struct{}{}
 	}

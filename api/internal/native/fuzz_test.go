@@ -70,7 +70,7 @@ func FuzzBulk(f *testing.F) {
 		var ctx fasthttp.RequestCtx
 		ctx.URI().SetQueryString(query)
 		fromQuery := newBulkRequest(kind)
-		if err := fromQuery.parseQuery(&web.Call{HTTP: &ctx}); err != nil {
+		if err := fromQuery.parseQuery(&web.Call{Env: h.Env, HTTP: &ctx}); err != nil {
 			badRequest(t, err)
 			return
 		}

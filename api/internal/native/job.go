@@ -122,9 +122,9 @@ type jobJSON struct {
 
 // jobAttemptsJSON has the results of a change with keep_retries.
 type jobAttemptsJSON struct {
-	Delivered int `json:"delivered" schema:"minimum: 0"` // Deliveries that have arrived
-	Failed    int `json:"failed" schema:"minimum: 0"`    // Deliveries whose attempt has failed, or that have ended otherwise
-	Waiting   int `json:"waiting" schema:"minimum: 0"`   // Deliveries whose attempt has not ended yet
+	Delivered int `json:"delivered" schema:"minimum: 0, maximum: 1000"` // Deliveries that have arrived
+	Failed    int `json:"failed" schema:"minimum: 0, maximum: 1000"`    // Deliveries whose attempt has failed, or that have ended otherwise
+	Waiting   int `json:"waiting" schema:"minimum: 0, maximum: 1000"`   // Deliveries whose attempt has not ended yet
 }
 
 // resendJSON has the details of a job that resends messages.

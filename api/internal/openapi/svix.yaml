@@ -575,7 +575,7 @@ components:
       properties:
         headers: {type: object, additionalProperties: {type: string, maxLength: 4096}, maxProperties: 64, description: 'Headers for every attempt. An endpoint has at most 64, of 16 KiB together. Names that describe the connection, the body or the signature are refused.'}
         sensitive: {type: [array, 'null'], items: {type: string, pattern: $HeaderName}, maxItems: 64, description: 'The names of headers that keep their stored values, as a read of the headers lists them. Not in Svix.'}
-      examples: [{headers: {X-Tenant: '17'}}]
+      examples: [{headers: {X-Tenant: '17'}, sensitive: [Authorization]}]
     HeadersPatch:
       type: object
       description: Changes to an endpoint's headers. At least one of the two fields is required.

@@ -186,7 +186,7 @@ var badDocuments = map[string]string{
 	"webhooks: {}\n---\nwebhooks: {}": "line 2: a second document",
 	"a: &a\n  b: *a":                  "line 2: the alias *a stands inside its own anchor",
 	"a:\n  <<: 1":                     "line 2: << must merge",
-	"[a]: 1":                          "line 1: a key must be a text",
+	"? [a]\n: 1":                      "line 1: a key must be a text",
 	"{\n \"é\": 1 2}":                 "line 2, column 9: not valid JSON",
 	"{\"a\":1,\n\"a\":2}":             "line 2, column 1: not valid JSON: duplicate",
 	"{\"webhooks\":{":                 "line 1, column 14: not valid JSON",
@@ -237,9 +237,9 @@ func TestSmallDocumentCannotCostMuch(t *testing.T) {
 		{"a: &a\n" + lines(1000, " k%[1]d: %[2]d") + "b: {<<: [" + strings.Repeat("*a, ", 1001) + "]}", "more than 1000000 values"},
 		{"d: &d {post: {description: " + strings.Repeat("x", 60_000) + "}}\nwebhooks:\n" + lines(300, " a%[1]d.%[2]d: *d"), "more than 16777216 bytes"},
 		{"webhooks:\n" + lines(maxWebhooks+1, " a%[1]d: %[2]d"), "has 5001 webhooks"},
-		{"[" + strings.Repeat("1,", maxValues) + "]", "more than 1000000 values"},
-		{strings.Repeat("[", 100_000), "line 1: not valid YAML"},
-		{strings.Repeat("- ", 100_000), "line 1: not valid YAML"},
+		{"a: [" + strings.Repeat("1,", maxValues) + "]", "more than 1000000 values"},
+		{"a: " + strings.Repeat("[", 100_000), "line 1: not valid YAML"},
+		{"a:\n" + strings.Repeat("- ", 100_000), "line 2: not valid YAML"},
 		{strings.Repeat(`{"a":`, 100_000), "more than 256 levels"},
 	} {
 		var before, after runtime.MemStats

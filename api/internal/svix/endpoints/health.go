@@ -28,7 +28,7 @@ type healthJSON struct {
 	// Messages that wait for an attempt or for their turn, or have an attempt in flight
 	Waiting int64 `json:"waiting" schema:"$ref: Count"`
 	// Those of them that are late; absent unless it has the condition deliveries_overdue
-	Late int64 `json:"late,omitzero" schema:"minimum: 1, examples: [171]"`
+	Late int64 `json:"late,omitzero" schema:"$ref: Count, examples: [171]"`
 	// Messages that its filter has dropped in the last day and since its last change, counted up to 100; 0 if the filter has
 	// passed one of them
 	Filtered int `json:"filtered" schema:"$ref: Count"`

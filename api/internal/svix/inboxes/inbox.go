@@ -38,7 +38,7 @@ type inboxJSON struct {
 	// False while it waits for its secret, and refuses requests
 	Ready bool `json:"ready"`
 	// Present if the secret cannot be the provider's, whose requests are then refused
-	SecretIsPlaceholder bool `json:"secretIsPlaceholder,omitzero"`
+	SecretIsPlaceholder bool `json:"secretIsPlaceholder,omitzero" schema:"examples: [true]"`
 	// Present while a replaced secret is also valid: when the last one ends
 	OldSecretExpiresAt rest.Time `json:"oldSecretExpiresAt,omitzero"`
 	// Present while a replaced URL also works: when the last one ends

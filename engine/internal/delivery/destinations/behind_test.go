@@ -234,7 +234,7 @@ func TestDestinationThatIsBehindIsAConditionUntilItsLimitIsRaised(t *testing.T) 
 		w := newWorld(t, traffic{limits: scheduler.LaneLimits{Parallelism: parallelism}})
 		board := condition.NewBoard(condition.Options{Now: w.core.Now, Term: func() uint64 { return 1 }, AccountName: func(uint64) string { return "" }})
 		board.Register("destinations", condition.Accounts, func(s *condition.Survey) error {
-			NewReporter(w.service, nil).reportBehind(s, map[state.Lane]bool{})
+			NewReporter(w.service, Sources{}).reportBehind(s, map[state.Lane]bool{})
 			return nil
 		})
 		list := func() []condition.Condition {

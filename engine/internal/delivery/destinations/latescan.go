@@ -15,13 +15,13 @@ const (
 	backlogAfter = 30 * time.Second
 
 	// The scan pauses for scanPause after each scanKeys keys, or as much other work. That keeps it below
-	// 1% of a core, and a million pending deliveries take half a minute; see BenchmarkLateScan.
+	// 1% of a core, and a million pending deliveries take a minute or two; see BenchmarkLateScan.
 	scanKeys  = 20_000
-	scanPause = 700 * time.Millisecond
+	scanPause = 1200 * time.Millisecond
 
 	// The cost of other work, in keys.
-	laneCost = 50
-	rowCost  = 150
+	laneCost = 25
+	rowCost  = 75
 
 	// The scan reads the rows of up to maxSample late deliveries for each test of a lane, and of the
 	// oldest. Of customers' lanes, and beyond maxSampledLanes, it reads only the oldest.

@@ -35,7 +35,7 @@ func TestThrottlingIsANoticeAfterAMinute(t *testing.T) {
 			w := newWorld(t, c.traffic)
 			board := condition.NewBoard(condition.Options{Now: w.core.Now, Term: func() uint64 { return 1 }, AccountName: func(uint64) string { return "" }})
 			board.Register("destinations", condition.Accounts, func(s *condition.Survey) error {
-				NewReporter(w.service, nil).reportThrottled(s)
+				NewReporter(w.service, Sources{}).reportThrottled(s)
 				return nil
 			})
 			list := func() []condition.Condition {

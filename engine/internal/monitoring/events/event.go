@@ -58,9 +58,7 @@ func (ev *event) accountID() account.ID {
 func (ev *event) orderingKey() string {
 	family, _, _ := strings.Cut(ev.Type, ".")
 	switch {
-	case ev.Type == eventLag || ev.Type == eventLagCleared:
-		return fmt.Sprintf("lag_%s_%x", ev.AccountID, ev.lane().Destination)
-	case ev.Destination != "":
+	case ev.Destination != "" && ev.Type != eventLag && ev.Type != eventLagCleared: // the server has one lag
 		return fmt.Sprintf("%s_%x", ev.AccountID, ev.lane().Destination)
 	case ev.Condition != nil:
 		return ev.Condition.ID
