@@ -137,7 +137,7 @@ func (c *Conn) awaitBody(p Payer, n int64, wait time.Duration) bool {
 	return true
 }
 
-// reserveOwnBody is awaitBody for an account, or for nobody. An account's request is not displaced while it waits.
+// reserveOwnBody is awaitBody for an account or an anonymous caller. An account's request is not displaced while it waits.
 func (c *Conn) reserveOwnBody(p Payer, n int64, wait time.Duration) bool {
 	if p != Anonymous {
 		c.SetPayer(p)

@@ -11,7 +11,7 @@ import (
 )
 
 // breakerGrace is how long a receiver must have failed before its open breaker is reported. Its
-// conditions wait as long, so a short deploy notifies nobody.
+// conditions wait as long, so a short deploy causes no event.
 const breakerGrace = stats.SuccessMemory
 
 // takeBreakers checks the lanes whose breakers have opened or closed.
