@@ -41,7 +41,7 @@ async function shop() {
 const box = (page, kind) => page.locator(`.condition[data-kind=${kind}]`);
 
 test("an alert arrives, the overview shows one outage, and one click delivers the backlog", async (t) => {
-  const { account, handler, receive, seeCount } = await shop();
+  const { account, handler, inbox, receive, seeCount } = await shop();
   const customer = await newCustomer({ ...server, api: account.api });
   await customer.addEndpoint();
   customer.receiver.respond = () => ({ status: 500 });
