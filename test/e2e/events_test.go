@@ -123,7 +123,7 @@ func TestCommandsLeadFromOneFailingReceiverToItsBacklog(t *testing.T) {
 	id, _, _ := strings.Cut(run("send", handler.URL(), "--data={}", "--base-delay=1m", "--jitter=none"), " ")
 	await("retrying", "deliveries", "list")
 	run("deliveries", "change", id, "--delay=30m") // as after several failures
-	await("1 delivery is still retrying. To retry now, run `harepost deliveries run --status retrying`", "dead-letters", "replay")
+	await("1 delivery is still retrying. To retry now, run `harepost deliveries run --keep-retries --status retrying`", "dead-letters", "replay")
 	run("send", handler.URL(), "--data={}", "--max-attempts=1", "--wait")
 	if out := await("Same cause: The account dev has 1 dead letter.", "status"); strings.Count(out, "warning ") != 1 {
 		t.Errorf("want one warning:\n%s", out)
@@ -131,11 +131,11 @@ func TestCommandsLeadFromOneFailingReceiverToItsBacklog(t *testing.T) {
 
 	isFixed.Store(true)
 	run("dead-letters", "replay")
-	_, command, _ := strings.Cut(await("works again, but 1 delivery waits for a retry", "status"), "harepost deliveries run")
+	_, command, _ := strings.Cut(await("accepts deliveries, but 1 delivery waits for a retry", "status"), "harepost deliveries run")
 	command, _, _ = strings.Cut(command, "\n")
 	run(strings.Fields("deliveries run" + command)...)
 	await("2 delivered", "status")
-	if out := run("status"); strings.Contains(out, "works again") {
+	if out := run("status"); strings.Contains(out, "accepts deliveries") {
 		t.Errorf("the notice stays:\n%s", out)
 	}
 }

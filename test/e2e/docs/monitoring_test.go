@@ -23,14 +23,17 @@ func readText(t *testing.T, file string) string {
 // of testdata/dashboard.yml, which names each as <panel title/refId>.
 func TestDashboardQueriesCountClusterOnce(t *testing.T) {
 	t.Parallel()
-	var dashboard struct {
-		Panels []struct {
-			Title   string
-			Targets []struct{ RefID, Expr string }
-		}
+	type panel struct {
+		Title   string
+		Targets []struct{ RefID, Expr string }
+		Panels  []panel // of the dashboard, or of a collapsed row
 	}
+	var dashboard panel
 	if err := json.Unmarshal([]byte(readText(t, root+"/deploy/grafana/dashboard.json")), &dashboard); err != nil {
 		t.Fatal(err)
+	}
+	for _, row := range dashboard.Panels {
+		dashboard.Panels = append(dashboard.Panels, row.Panels...)
 	}
 	variables := strings.NewReplacer("$instance", ".+", "$__rate_interval", "5m")
 	tests := readText(t, "testdata/dashboard.yml") + "  - name: every query is valid\n    interval: 1m\n    promql_expr_test:\n"

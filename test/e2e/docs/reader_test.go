@@ -61,7 +61,8 @@ func (r *reader) environment() []string {
 		// The documents name the leader, so avoid spurious elections on a busy machine.
 		"HAREPOST_ELECTION_TIMEOUT=5s",
 		"PYTHONPATH="+os.Getenv(libraryVariables["python"]), "PYTHONDONTWRITEBYTECODE=1",
-		"GOPROXY=off", "GOFLAGS=-mod=mod -trimpath", "GOWORK=off", "LC_ALL=C.UTF-8")
+		// With other flags than the tests have, `go run` would compile the standard library again, and time out.
+		"GOFLAGS="+os.Getenv("GOFLAGS")+" -mod=mod -trimpath", "GOPROXY=off", "GOWORK=off", "LC_ALL=C.UTF-8")
 }
 
 // prepareDir creates the files that the documents assume: bin/harepost, node_modules, and a Go
