@@ -35,7 +35,7 @@ func TestDashboardQueriesCountClusterOnce(t *testing.T) {
 	for _, row := range dashboard.Panels {
 		dashboard.Panels = append(dashboard.Panels, row.Panels...)
 	}
-	variables := strings.NewReplacer("$instance", ".+", "$__rate_interval", "5m")
+	variables := strings.NewReplacer("$instance", ".+", "$__rate_interval", "5m", "$__range", "1h")
 	tests := readText(t, "testdata/dashboard.yml") + "  - name: every query is valid\n    interval: 1m\n    promql_expr_test:\n"
 	for _, panel := range dashboard.Panels {
 		for _, target := range panel.Targets {
