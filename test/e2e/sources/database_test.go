@@ -29,7 +29,7 @@ func newDatabase(t *testing.T) *database { return databaseWith(t, outboxSQL(t)) 
 // databaseWith returns a database in which the statements have created the table.
 func databaseWith(t *testing.T, statements string) *database {
 	db := &database{harnesstest.Postgres(t), t}
-	db.exec(`CREATE ROLE relay LOGIN PASSWORD '` + relayPassword + `';` + statements)
+	db.exec(`SET password_encryption = 'scram-sha-256'; CREATE ROLE relay LOGIN PASSWORD '` + relayPassword + `';` + statements)
 	return db
 }
 
