@@ -26,6 +26,9 @@ func (s *endpoints) needsApproval(v *View, ep *fanout.Endpoint) bool {
 // NeedsApproval reports whether only Options.RestrictAll restricts ep. If its application cannot be read,
 // ep counts as a customer's.
 func (s *Service) NeedsApproval(a account.ID, ep *fanout.Endpoint) bool {
+	if !s.endpoints.opts.RestrictAll { // spares each endpoint of a list the lookup below
+		return false
+	}
 	view, err := s.ViewByID(a, ep.App)
 	if err != nil {
 		view = &View{}
