@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"strings"
 	"time"
 
 	"github.com/valyala/fasthttp"
@@ -95,10 +96,12 @@ func (cs *connServer) renewWriteDeadline() {
 	cs.conn.SetWriteDeadline(time.Now().Add(cs.o.WriteTimeout)) // fails only if the socket is closed
 }
 
-// printfLogger adapts slog to fasthttp. The messages concern single connections, and contain no
-// request data because of SecureErrorLogMessage.
+// printfLogger adapts slog to fasthttp. The messages concern single connections.
 type printfLogger struct{ log *slog.Logger }
 
+// Printf logs a message up to its first quotation. Despite SecureErrorLogMessage, fasthttp quotes
+// the malformed part of a request, which can have a key.
 func (l printfLogger) Printf(format string, args ...any) {
-	l.log.Debug("http: " + fmt.Sprintf(format, args...))
+	message, _, _ := strings.Cut(fmt.Sprintf(format, args...), ` "`)
+	l.log.Debug("http: " + message)
 }

@@ -75,7 +75,7 @@ func startServer(t testing.TB, o Options, change func(*engine.Options)) *testSer
 			t.Errorf("close the engine: %v", err)
 		}
 	})
-	o.Logger = logger
+	o.Logger = cmp.Or(o.Logger, logger)
 	// The work of a request depends on the machine, so only the tests of that limit have one.
 	o.customerWork = cmp.Or(o.customerWork, svix.WorkLimit{Burst: time.Hour, PerSecond: time.Hour, Wait: time.Hour})
 	o.bodyWait = cmp.Or(o.bodyWait, time.Millisecond) // so that no test waits for a refusal
