@@ -10,6 +10,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/harepost/harepost/internal/panics"
 )
 
 // The tag "nodes" of each flag says what the nodes of a cluster must agree on.
@@ -38,17 +40,19 @@ func (srv *Server) shareSettings(cfg Config) {
 // then compared. The goroutine that computes ends by itself.
 func onceInBackground(compute func() map[string]string) func() map[string]string {
 	var settings map[string]string
+	var work panics.Group
 	done := make(chan struct{})
 	start := sync.OnceFunc(func() {
-		go func() {
+		work.Go(func() {
 			defer close(done)
 			settings = compute()
-		}()
+		})
 	})
 	return func() map[string]string {
 		start()
 		select {
 		case <-done:
+			work.Wait() // repeats a panic of compute
 			return settings
 		case <-time.After(maxHashWait):
 			return nil

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/internal/condition"
+	"github.com/harepost/harepost/internal/panics"
 	"github.com/harepost/harepost/test/must"
 )
 
@@ -56,6 +57,15 @@ func TestOutageMovesTheLeadershipAtMostOnceInTenMinutes(t *testing.T) {
 	} {
 		must.Equal(t, name, outageToLeave(&condition.List{Conditions: c.list}, "n1", now) != nil, c.want)
 	}
+}
+
+func TestPanicOfTheHashesReachesTheCaller(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		get := onceInBackground(func() map[string]string { panic("a bug") })
+		if err := panics.Catch(func() error { get(); return nil }); !panics.Is(err) {
+			t.Errorf("the caller has got %v", err)
+		}
+	})
 }
 
 func TestSlowHashesDoNotBlockAComparisonOfSettings(t *testing.T) {
