@@ -10,6 +10,9 @@ const (
 	// up its keep-alive connections meanwhile. If the server closed them, a request could cross the close.
 	keepAliveGrace = 200 * time.Millisecond
 
+	// acceptGrace is the time for the last connections to complete their handshake and be accepted.
+	acceptGrace = 50 * time.Millisecond
+
 	// minDrain is the minimum time that attempts get to finish.
 	minDrain = 10 * time.Millisecond
 
@@ -56,6 +59,7 @@ func (srv *Server) finishAttempts() bool {
 
 // finishRequests closes the listeners, and waits for the open requests.
 func (srv *Server) finishRequests(served <-chan error) {
+	srv.acceptLastConnections()
 	ctx, cancel := context.WithTimeout(context.Background(), srv.requestDrain())
 	defer cancel()
 	if err := srv.api.Shutdown(ctx); err != nil {
@@ -64,6 +68,20 @@ func (srv *Server) finishRequests(served <-chan error) {
 	}
 	for range srv.listeners.all() {
 		<-served
+	}
+}
+
+// acceptLastConnections refuses new connections, and gives the API time to accept the others. Closing a
+// port resets those that still wait in the kernel. A balancer has sent its request on them, so it cannot
+// take that to another node, as it does after a refusal. A socket of systemd keeps them for the next start.
+func (srv *Server) acceptLastConnections() {
+	for _, ln := range srv.listeners.own {
+		if err := refuseNew(ln); err != nil {
+			srv.log.Info("a connection that arrives while the port closes may be reset; Linux 5.7 or newer avoids that", "error", err)
+		}
+	}
+	if len(srv.listeners.own) > 0 {
+		time.Sleep(acceptGrace)
 	}
 }
 

@@ -30,6 +30,8 @@ type listeners struct {
 	cert *certificate // nil for plain HTTP
 
 	inboxes net.Listener // optional; like tcp
+
+	own []*net.TCPListener // the ports of tcp and inboxes, except those that systemd holds
 }
 
 // openListeners binds the configured addresses, except those for which systemd has passed a socket.
@@ -48,7 +50,7 @@ func openListeners(cfg Config) (ls listeners, err error) {
 	}
 	ls.cert = cfg.certificate
 	if cfg.Listen != "" {
-		if ls.tcp, err = passed.listen(cfg.Listen, flagvalue.Listen); err != nil {
+		if ls.tcp, err = passed.listen(cfg.Listen, ls.bind); err != nil {
 			return ls, fmt.Errorf("--listen: %w", err)
 		}
 	}
@@ -56,7 +58,7 @@ func openListeners(cfg Config) (ls listeners, err error) {
 		ls.tcp = &tlsListener{ls.tcp, ls.cert.config()}
 	}
 	if cfg.InboxListen != "" {
-		if ls.inboxes, err = passed.listen(cfg.InboxListen, flagvalue.Listen); err != nil {
+		if ls.inboxes, err = passed.listen(cfg.InboxListen, ls.bind); err != nil {
 			return ls, fmt.Errorf("--inbox-listen: %w", err)
 		} else if ls.cert != nil {
 			ls.inboxes = &tlsListener{ls.inboxes, ls.cert.config()}
@@ -68,6 +70,15 @@ func openListeners(cfg Config) (ls listeners, err error) {
 		}
 	}
 	return ls, nil
+}
+
+// bind opens a port, and adds it to own.
+func (ls *listeners) bind(address string) (net.Listener, error) {
+	ln, err := flagvalue.Listen(address)
+	if err == nil {
+		ls.own = append(ls.own, ln.(*net.TCPListener))
+	}
+	return ln, err
 }
 
 // all returns the non-nil listeners.
