@@ -21,8 +21,8 @@ func TestDebugLogQuotesNoMalformedRequest(t *testing.T) {
 	for _, request := range requests {
 		s.raw(request)
 	}
-	
-eventually(t, "each request is logged", func() bool { return strings.Count(log.String(), "connection from") == len(requests) })
+
+	eventually(t, "each request is logged", func() bool { return strings.Count(log.String(), "connection from") == len(requests) })
 	if strings.Contains(log.String(), "SECRET") {
 		t.Errorf("the log has a secret:\n%s", log.String())
 	}
