@@ -33,7 +33,8 @@ type company struct {
 
 	mu     sync.Mutex
 	rng    *rand.Rand
-	isDown bool // every connection to the handler is refused
+	dice   map[string]*rand.Rand // by delivery; see roll
+	isDown bool                  // every connection to the handler is refused
 	chat   []chatEvent
 }
 
@@ -45,7 +46,7 @@ type chatEvent struct {
 const chatPort = 10
 
 func newCompany(t *testing.T, hasCluster bool) *company {
-	c := &company{shop: &shop{t: t}, rng: rand.New(rand.NewPCG(randtest.Seed(t), 1))}
+	c := &company{shop: &shop{t: t}, rng: rand.New(rand.NewPCG(randtest.Seed(t), 1)), dice: map[string]*rand.Rand{}}
 	options := func() Options {
 		o := testOptions(t, vfs.NewMem())
 		c.Egress, o.Transport, o.BreakerFailures, o.FanOut.Timeout = o.Transport, c, 0, 15*time.Second
@@ -73,10 +74,19 @@ func newCompany(t *testing.T, hasCluster bool) *company {
 	return c
 }
 
+// roll returns a delivery's next random number. Each has its own sequence, so that the seed alone
+// decides how often it fails. The order of attempts depends on jitter, which has no seed.
+func (c *company) roll(deliveryID string) float64 {
+	if c.dice[deliveryID] == nil {
+		c.dice[deliveryID] = rand.New(rand.NewPCG(c.rng.Uint64(), 1))
+	}
+	return c.dice[deliveryID].Float64()
+}
+
 func (c *company) Do(req *transport.Request, res *transport.Result) {
 	*res = transport.Result{Status: 200, Outcome: transport.Delivered, Connected: true, Started: time.Now(), Latency: time.Millisecond}
 	c.mu.Lock()
-	chance, isDown := c.rng.Float64(), c.isDown
+	chance, isDown := c.roll(req.DeliveryID), c.isDown
 	if req.Port == chatPort {
 		c.chat = append(c.chat, chatEvent{})
 		_ = json.Unmarshal(req.Body, &c.chat[len(c.chat)-1])
@@ -420,7 +430,8 @@ func TestLateWarningShowsInItsApplicationAndEndsWithTheWork(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		c := newCompany(t, false)
 		submit := asEvent.open(c)
-		for second := range 7 * 60 {
+		// With the most jitter, the third failure comes after 6 s and 6 minutes. The next scan must report it.
+		for second := range 6 + 6*60 + 10 {
 			among(fails, once)(c, submit, second)
 			letPass(time.Second)
 		}
@@ -432,6 +443,7 @@ func TestLateWarningShowsInItsApplicationAndEndsWithTheWork(t *testing.T) {
 		must.Equal(t, "the late messages in its health", private.Of(c.e).Customers.OfDestination(uint64(c.a), late.Subject.ID).Health.Late, 1)
 		must.Equal(t, "notices that it accepts deliveries", len(c.conditionsOf(condition.RetriesWaiting)), 0)
 
+		letPass(30 * time.Second) // until the chat has heard of it
 		_, err := c.e.StartJob(t.Context(), c.a, JobCancel, Filter{}, 0)
 		c.check(err)
 		letPass(time.Minute)

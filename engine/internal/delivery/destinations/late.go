@@ -219,7 +219,8 @@ func (w *lateWatch) noteFlight(f *findings, now time.Time) (hangs bool) {
 
 // isRandom reports whether a lane's random failures explain its late deliveries.
 func (f *findings) isRandom(v *scheduler.LaneView, now time.Time) bool {
-	share := float64(v.Failures) / float64(max(v.Successes+v.Failures, 1))
+	others := max(v.Failures-f.justFailed, 0) // or a lone delivery would explain itself for a minute
+	share := float64(others) / float64(max(v.Successes+v.Failures, 1))
 	allowance := min(share, maxRandomShare) * v.Throughput * time.Minute.Seconds()
 	failsAsOftenByChance := v.Throughput*chanceHorizon.Seconds()*math.Pow(maxRandomShare, float64(f.maxFailures)) >= 1
 	return float64(f.count) <= allowance && failsAsOftenByChance && now.Sub(f.oldest.since) < maxRandomAge

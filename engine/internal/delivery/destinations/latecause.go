@@ -25,6 +25,7 @@ type finding struct {
 	isAtLimit bool      // it waits for a limit, or for attempts that may still succeed
 
 	failures int
+	failedAt time.Time     // the last time
 	timeout  time.Duration // not 0 if its attempt is in flight
 }
 
@@ -34,6 +35,7 @@ type findings struct {
 	oldest      finding
 	inFlight    finding // the first whose attempt is running, which is not late
 	maxFailures int     // of one late delivery
+	justFailed  int     // late deliveries in the sample that have failed in the last minute
 }
 
 // confirm reads the rows of a set's sample.
@@ -59,6 +61,9 @@ func (s *lateScan) confirm(set *candidateSet, v *scheduler.LaneView, now time.Ti
 		}
 		confirmed++
 		all.maxFailures = max(all.maxFailures, f.failures)
+		if now.Sub(f.failedAt) <= time.Minute {
+			all.justFailed++
+		}
 	}
 	all.count = set.count * confirmed / int64(len(sample))
 	return all
@@ -119,7 +124,7 @@ func (r *Reporter) examine(c candidate, v *scheduler.LaneView, now time.Time) fi
 			return f
 		}
 		f.since, f.code, f.state = failures[0].StartedAt, d.Cause(), d.describeFailures()
-		f.isLate, f.failures = now.Sub(f.since) >= lateAfter, len(failures)
+		f.isLate, f.failures, f.failedAt = now.Sub(f.since) >= lateAfter, len(failures), failures[len(failures)-1].CreatedAt
 	case !waits:
 		f.timeout, f.state = d.Timeout, "has an attempt that does not end"
 	default:
