@@ -1,15 +1,32 @@
 package transport
 
 import (
+	"fmt"
+	"hash/maphash"
 	"net/netip"
 	"strings"
 	"testing"
 	"time"
 )
 
+// namesInSeparateSlots returns a host name for each letter. Hosts that share a slot displace each other,
+// and each process has another hostSeed.
+func namesInSeparateSlots(letters string) map[byte]string {
+	names, isTaken := map[byte]string{}, map[uint64]bool{}
+	for i := 0; len(names) < len(letters); i++ {
+		name := fmt.Sprintf("host%d.example", i)
+		if slot := maphash.String(hostSeed, name) % respondedSlots; !isTaken[slot] {
+			isTaken[slot] = true
+			names[letters[len(names)]] = name
+		}
+	}
+	return names
+}
+
 func TestOnlyHostsThatHaveJustWorkedShowALostWayOut(t *testing.T) {
 	addresses := map[byte]string{'a': "192.0.2.1", 'b': "192.0.2.2", 'c': "192.0.2.3", 'd': "192.0.2.4", 'A': "192.0.2.1", 'p': "10.0.0.1"}
 	faults := map[byte]*fault{'+': nil, '-': faultTimeoutConnect, '!': faultUnreachable, 'r': faultRefused}
+	names := namesInSeparateSlots("abcdAp")
 	for story, want := range map[string]bool{
 		"a+ b+ c+ a- b! c-":                 true,
 		"a+ b+ c+ a- p+ b- c- p+":           true,  // the private network works
@@ -30,7 +47,7 @@ func TestOnlyHostsThatHaveJustWorkedShowALostWayOut(t *testing.T) {
 				now = now.Add(6 * time.Minute)
 				continue
 			}
-			w.note(step[:1]+".example", faults[step[1]], &Result{Started: now, RemoteIP: netip.MustParseAddr(addresses[step[0]])})
+			w.note(names[step[0]], faults[step[1]], &Result{Started: now, RemoteIP: netip.MustParseAddr(addresses[step[0]])})
 		}
 		if got := !w.cutOffSince(now).IsZero(); got != want {
 			t.Errorf("%s: cut off is %t", story, got)
