@@ -28,7 +28,7 @@ import (
 //	c.start(engine)                      // starts managing the membership
 //	c.serve(api.PeerHandler())           // starts serving forwarded requests
 //	srv.transferLeadership()             // at shutdown
-//	c.leave(log); engine.Close(); c.close()
+//	c.leave(log); engine.Close(); c.close(log)
 type clusterNode struct {
 	identity *raftstore.Identity
 	layer    *raftstore.StreamLayer

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -15,9 +16,11 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"github.com/harepost/harepost/api"
+	"github.com/harepost/harepost/bench/harness"
 	"github.com/harepost/harepost/cmd/harepost/internal/datadir"
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/raftstore"
+	"github.com/harepost/harepost/test/must"
 )
 
 // A fakeRaftLog is a fake Raft log with a fixed status.
@@ -143,5 +146,35 @@ func TestClusterMetrics(t *testing.T) {
 	}
 	if strings.Contains(b.String(), `node="n1"`) {
 		t.Errorf("the leader reports replication lag for itself:\n%s", b.String())
+	}
+}
+
+func TestSlowRequestOfAnotherNodeDoesNotFailTheShutdown(t *testing.T) {
+	c := mustParseServe(t, "--data-dir", filepath.Join(t.TempDir(), "data"), "--listen", "127.0.0.1:0", "--dev",
+		"--node-id", "n1", "--cluster-addr", "127.0.0.1:0", "--bootstrap-expect", "1", "--election-timeout", "100ms")
+	var logs harness.Output
+	cfg, err := c.Load(&logs)
+	must.NoError(t, err)
+	srv, err := Open(t.Context(), cfg)
+	must.NoError(t, err)
+	arrived := make(chan struct{})
+	srv.cluster.serve(func(*fasthttp.RequestCtx) {
+		close(arrived)
+		<-t.Context().Done()
+	})
+	conn, err := srv.cluster.layer.DialHTTP(t.Context(), srv.cluster.layer.Addr().String())
+	must.NoError(t, err)
+	defer conn.Close()
+	_, err = io.WriteString(conn, "GET /v1/stats HTTP/1.1\r\nHost: n1\r\n\r\n")
+	must.NoError(t, err)
+	<-arrived
+
+	stopped, cancel := context.WithCancel(t.Context())
+	cancel()
+	if err := errors.Join(srv.Run(stopped), srv.Close()); err != nil {
+		t.Errorf("the shutdown failed: %v", err)
+	}
+	if !strings.Contains(logs.String(), "a request of another node did not finish") {
+		t.Errorf("no warning in the log:\n%s", logs.String())
 	}
 }

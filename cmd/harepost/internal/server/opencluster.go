@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"path/filepath"
 
 	"github.com/hashicorp/go-hclog"
@@ -40,7 +41,7 @@ func openCluster(ctx context.Context, srv *Server) (_ *clusterNode, err error) {
 		return nil, err
 	}
 	if err := c.open(ctx, srv); err != nil {
-		return nil, errors.Join(err, c.close())
+		return nil, errors.Join(err, c.close(srv.log))
 	}
 	return c, nil
 }
@@ -192,7 +193,7 @@ func (c *clusterNode) newAdapter(nodeID string) *clusterAdapter {
 }
 
 // close closes the cluster's components, except for raft's transport, which closes with the engine.
-func (c *clusterNode) close() error {
+func (c *clusterNode) close(log *slog.Logger) error {
 	ctx, cancel := context.WithTimeout(context.Background(), closeGrace)
 	defer cancel()
 	var errs []error
@@ -200,7 +201,9 @@ func (c *clusterNode) close() error {
 		errs = append(errs, c.members.Close())
 	}
 	if c.server != nil {
-		errs = append(errs, c.server.Shutdown(ctx))
+		if err := c.server.Shutdown(ctx); err != nil { // no failure: that node treats it like any broken connection
+			log.Warn("a request of another node did not finish before shutdown", "error", err)
+		}
 	}
 	if c.client != nil {
 		errs = append(errs, c.client.Close())

@@ -360,7 +360,7 @@ func (srv *Server) Close() error {
 		}
 		if srv.engine == nil {
 			if srv.cluster != nil {
-				srv.closeErr = srv.cluster.close()
+				srv.closeErr = srv.cluster.close(srv.log)
 			}
 			if srv.transport != nil {
 				srv.transport.Close()
@@ -372,7 +372,7 @@ func (srv *Server) Close() error {
 		go func() {
 			err := srv.engine.Close()
 			if srv.cluster != nil {
-				err = errors.Join(err, srv.cluster.close())
+				err = errors.Join(err, srv.cluster.close(srv.log))
 			}
 			srv.transport.Close()
 			closed <- errors.Join(err, srv.lock.Close())
