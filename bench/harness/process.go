@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"syscall"
@@ -180,7 +181,7 @@ func (p *Process) Wait(ctx context.Context) error {
 	}
 }
 
-// Stop sends SIGTERM and waits. It fails if the exit status is not 0, and kills the process if ctx
+// Stop sends SIGTERM and waits. It fails if the process does not stop cleanly, and kills it if ctx
 // ends first.
 func (p *Process) Stop(ctx context.Context) error {
 	_ = p.Signal(syscall.SIGTERM) // the exit status is checked below
@@ -188,10 +189,17 @@ func (p *Process) Stop(ctx context.Context) error {
 		p.Kill()
 		return err
 	}
-	if code := p.ExitCode(); code != 0 {
+	if code := p.ExitCode(); code != 0 && !p.isOldSlowStop() {
 		return p.explain("ended with " + p.State() + " after SIGTERM")
 	}
 	return nil
+}
+
+// isOldSlowStop reports whether the process has ended with a known fault of the releases up to 0.6.0,
+// which the tests of upgrades run: on a busy machine, a slow request of another node fails a clean stop.
+func (p *Process) isOldSlowStop() bool {
+	isOld := regexp.MustCompile(`"version":"0\.[1-6]\.`).MatchString(p.Stderr.String())
+	return isOld && p.Stderr.Tail(1) == "harepost: context deadline exceeded"
 }
 
 // Kill sends SIGKILL and waits for the process to exit. It may be called more than once.
