@@ -14,27 +14,29 @@ import (
 )
 
 // This counts in a process, so that `make release-check` counts in the shipped program, whose profile
-// changes what the compiler keeps on the stack. The requests come one at a time, so each pays for a
-// whole commit. Periodic work only adds to a count, so the lowest of several counts decides.
+// changes what the compiler keeps on the stack. Concurrent senders share their commits, whereas a single
+// one would pay for one or two, depending on the machine's speed. Periodic work only adds to a count,
+// so the lowest of several counts decides.
 func TestAllocationsFromRequestToRecord(t *testing.T) {
 	t.Parallel()
+	const senders, requests = 32, 3200
 	s := startServer(t, "--dev", "--data-dir", t.TempDir())
-	key, arrived := s.devKey(), make(chan struct{}, 1)
+	key, arrived := s.devKey(), make(chan struct{}, senders)
 	target := svixuser.Listen(t, func(_ http.ResponseWriter, r *http.Request) {
 		_, _ = io.Copy(io.Discard, r.Body)
 		arrived <- struct{}{}
 	})
-	keepAlive := &http.Client{Transport: new(http.Transport)}
+	keepAlive := &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: senders}}
 	defer keepAlive.CloseIdleConnections()
-	post := func(path, body string) {
+	post := func(path, body string) error {
 		resp, text, err := exchange(t.Context(), keepAlive, http.MethodPost, s.URL+path, key, body)
-		must.NoError(t, err)
-		if resp.StatusCode/100 != 2 {
-			t.Fatalf("%s: %d %s", path, resp.StatusCode, text)
+		if err == nil && resp.StatusCode/100 != 2 {
+			return fmt.Errorf("%s: %d %s", path, resp.StatusCode, text)
 		}
+		return err
 	}
-	post("/api/v1/app", `{"name":"shop","uid":"shop"}`)
-	post("/api/v1/app/shop/endpoint", `{"url":"`+target+`"}`)
+	must.NoError(t, post("/api/v1/app", `{"name":"shop","uid":"shop"}`))
+	must.NoError(t, post("/api/v1/app/shop/endpoint", `{"url":"`+target+`"}`))
 	mallocs := func() float64 {
 		_, page := s.request(http.MethodGet, "/metrics", "", "")
 		_, rest, _ := strings.Cut(page, "\ngo_memstats_mallocs_total ")
@@ -49,17 +51,23 @@ func TestAllocationsFromRequestToRecord(t *testing.T) {
 		name, path, body string
 		limit            float64
 	}{
-		{"a plain send", "/v1/send", `{"target":"` + target + `","body":{"order":%d}}`, 11},
-		{"a message", "/api/v1/app/shop/msg", `{"eventType":"order.paid","eventId":"e%[1]d","payload":{"order":%[1]d}}`, 28},
+		{"a plain send", "/v1/send", `{"target":"` + target + `","body":{"order":%d}}`, 8},
+		{"a message", "/api/v1/app/shop/msg", `{"eventType":"order.paid","eventId":"e%[1]d","payload":{"order":%[1]d}}`, 25},
 	} {
-		const requests = 1000
 		fewest := math.Inf(1)
 		for range 4 {
 			before := mallocs()
-			for range requests {
-				number++
-				post(c.path, fmt.Sprintf(c.body, number))
-				<-arrived
+			for range requests / senders {
+				results := make(chan error, senders)
+				for range senders {
+					number++
+					body := fmt.Sprintf(c.body, number)
+					go func() { results <- post(c.path, body) }()
+				}
+				for range senders {
+					must.NoError(t, <-results)
+					<-arrived
+				}
 			}
 			fewest = min(fewest, (mallocs()-before-ofScrape)/requests)
 		}
