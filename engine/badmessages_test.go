@@ -159,6 +159,9 @@ func TestDeliveriesWithoutRequestTakeNoPace(t *testing.T) {
 			if n := s.egress.requests.Load(); n > requests+1 || requests > 30 {
 				t.Fatalf("%d requests, then %d", requests, n)
 			}
+			if status == 502 { // it could fall due just before the good delivery, and become the next probe
+				poll(t, "the retry of the last probe to end", 100*time.Millisecond, 2*time.Second, func() bool { return s.e.state().Pending() == 0 })
+			}
 			if s.endpoint != (fanout.ID{}) {
 				s.changeEndpoint(s.endpoint, func(ep *fanout.Endpoint) { ep.Disabled = false })
 			}
