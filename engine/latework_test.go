@@ -281,7 +281,11 @@ var lateScenes = []struct {
 		if second%60 != 0 {
 			return
 		}
-		send, err := c.e.ScheduledSend(c.t.Context(), c.a, c.newSend([]string{works, fails}[second/60%2]), 0)
+		// The first run fails, because it can come a minute after the scene has begun. With jitter, the
+		// retries of several runs would at times open the breaker, which has messages of its own.
+		run := c.newSend([]string{fails, works}[second/60%2])
+		run.Policy.Jitter = JitterNone
+		send, err := c.e.ScheduledSend(c.t.Context(), c.a, run, 0)
 		c.check(err)
 		_, _, err = c.e.Schedules().Update(c.t.Context(), c.a, "sync", true, func(s *ScheduleSettings) error { s.Send, s.Cron = send, "* * * * *"; return nil })
 		c.check(err)
