@@ -56,7 +56,8 @@ users: [{name: test, user: {token: %s}}]
 
 	etcd, peer := "http://"+harnesstest.Address(t), "http://"+harnesstest.Address(t)
 	start("etcd", "--data-dir", t.TempDir(), "--listen-client-urls", etcd, "--advertise-client-urls", etcd,
-		"--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer, "--initial-cluster", "default="+peer)
+		"--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer, "--initial-cluster", "default="+peer,
+		"--unsafe-no-fsync") // the API server's start makes many writes, which would wait for a busy disk
 	host, port, err := net.SplitHostPort(c.address)
 	must.NoError(t, err)
 	start("kube-apiserver", "--etcd-servers", etcd, "--bind-address", host, "--advertise-address", host, "--secure-port", port,
