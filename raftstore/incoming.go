@@ -10,7 +10,8 @@ import (
 // Consumer implements raft.Transport.
 func (t *trackingTransport) Consumer() <-chan raft.RPC { return t.in }
 
-// forward passes the requests of admitted peers to raft.
+// forward passes the requests of admitted peers to raft, one at a time. So no other request can
+// change raft's leader between the check of a request and its handling.
 func (t *trackingTransport) forward() {
 	for {
 		select {
@@ -19,19 +20,36 @@ func (t *trackingTransport) forward() {
 				t.running.Go(func() { refuse(&rpc, err) })
 				continue
 			}
-			if req, ok := rpc.Command.(*raft.AppendEntriesRequest); ok && t.shorten != nil {
-				rpc.Command = t.shorten(req)
+			if req, ok := rpc.Command.(*raft.AppendEntriesRequest); ok {
+				req = capCommit(req)
+				if t.shorten != nil {
+					req = t.shorten(req)
+				}
+				rpc.Command = req
 			}
-			select {
-			case t.in <- rpc:
-			case <-t.closed:
-				rpc.Respond(nil, raft.ErrTransportShutdown)
-				return
-			}
+			t.pass(rpc)
+		case h := <-t.heartbeats:
+			t.pass(h.RPC)
 		case <-t.closed:
 			return
 		}
 	}
+}
+
+// capCommit returns a request that commits no entry beyond its own last one.
+//
+// raft v1.8.0 commits up to the end of the follower's log. But the leader has compared the logs only
+// up to the end of its request, and a deposed leader's entries may follow. The follower would apply
+// commands that no other node applies. TestRaftStillCommitsEntriesThatWereNotCompared fails when this
+// is obsolete.
+func capCommit(req *raft.AppendEntriesRequest) *raft.AppendEntriesRequest {
+	end := req.PrevLogEntry + uint64(len(req.Entries))
+	if req.LeaderCommitIndex <= end {
+		return req
+	}
+	capped := *req
+	capped.LeaderCommitIndex = end
+	return &capped
 }
 
 // refuse responds with err. It first drains a snapshot, which would block the connection.
@@ -45,11 +63,22 @@ func refuse(rpc *raft.RPC, err error) {
 // errNoVote refuses a vote request that arrives just after a start. The candidate retries.
 var errNoVote = errors.New("raftstore: vote refused: this node has just started, and a leader may still rely on its last heartbeat response")
 
+// errNotFromLeader refuses a TimeoutNow whose sender is not the receiver's leader.
+//
+// That message has no term, so raft v1.8.0 obeys it however late it arrives. Its receiver could then
+// be elected during a later leader's lease. The sender's own lease is covered by a leaseSuspension.
+// TestRaftStillObeysTheTimeoutNowOfAFormerLeader fails when this is obsolete.
+var errNotFromLeader = errors.New("raftstore: transfer refused: the target does not follow this leader")
+
 func (t *trackingTransport) checkRequest(rpc *raft.RPC) error {
-	switch rpc.Command.(type) {
+	switch req := rpc.Command.(type) {
 	case *raft.RequestVoteRequest, *raft.RequestPreVoteRequest:
 		if t.contacts.now().Before(t.votesAt) {
 			return errNoVote
+		}
+	case *raft.TimeoutNowRequest:
+		if t.contacts.leader() != raft.ServerID(req.ID) {
+			return errNotFromLeader
 		}
 	}
 	if c, ok := rpc.Command.(raft.WithRPCHeader); ok {
@@ -64,15 +93,4 @@ func (t *trackingTransport) checkRequest(rpc *raft.RPC) error {
 		}
 	}
 	return nil
-}
-
-// SetHeartbeatHandler implements raft.Transport.
-func (t *trackingTransport) SetHeartbeatHandler(cb func(raft.RPC)) {
-	t.Transport.SetHeartbeatHandler(func(rpc raft.RPC) {
-		if err := t.checkRequest(&rpc); err != nil {
-			rpc.Respond(nil, err)
-			return
-		}
-		cb(rpc)
-	})
 }

@@ -50,6 +50,28 @@ func (n *Node) watchDisk() {
 	}
 }
 
+// isStalled reports whether raft still leads a term in which this node is silent. Until the disk
+// recovers, raft's main goroutine handles no heartbeat, and so does not learn of its successor.
+func (n *Node) isStalled() bool {
+	return n.raft.State() == raft.Leader && n.stall.silent(n.raft.CurrentTerm())
+}
+
+// State implements Consensus.
+func (h nodeConsensus) State() raft.RaftState {
+	if h.n.isStalled() {
+		return raft.Follower
+	}
+	return h.Raft.State()
+}
+
+// LeaderWithID implements Consensus.
+func (h nodeConsensus) LeaderWithID() (raft.ServerAddress, raft.ServerID) {
+	if h.n.isStalled() {
+		return "", ""
+	}
+	return h.Raft.LeaderWithID()
+}
+
 // voters counts the voters in the latest configuration.
 func (n *Node) voters() (voters int) {
 	for _, s := range n.servers() {

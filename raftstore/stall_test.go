@@ -90,6 +90,10 @@ func TestALeaderWhoseDiskHangsIsReplaced(t *testing.T) {
 		if l.node.Leads() || l.eng.Ready() == nil {
 			t.Error("the node whose disk hangs still leads")
 		}
+		s, c := l.node.Status(), l.node.Consensus()
+		if id, _ := l.node.Leader(); s.Role != raft.Follower || c.State() != raft.Follower || s.Leader != "" || id != "" {
+			t.Errorf("the node whose disk hangs reports the roles %s and %s, and the leaders %q and %q", s.Role, c.State(), s.Leader, id)
+		}
 		resume()
 		for {
 			// The node catches up after its disk resumes.

@@ -41,7 +41,7 @@ func (s *leaseSuspension) send(send func() error) error {
 	defer s.mu.Unlock()
 	s.inFlight--
 	end := s.now().Add(s.election)
-	if err != nil {
+	if err != nil && err.Error() != errNotFromLeader.Error() { // a refusal arrives as text, and is final
 		end = end.Add(lateDeliveryWindow)
 	}
 	if end.After(s.until) {
@@ -168,7 +168,8 @@ func (n *Node) awaitTransferEnd() {
 
 const transferPollInterval = 5 * time.Millisecond
 
-// nodeConsensus is raft with leadership transfers routed through the Node.
+// nodeConsensus is raft with leadership transfers routed through the Node. It shows a stalled leader
+// as a follower.
 type nodeConsensus struct {
 	*raft.Raft
 	n *Node

@@ -17,7 +17,11 @@ func TestTimeoutNowSuspendsLease(t *testing.T) {
 		for _, c := range []struct {
 			err  error
 			open time.Duration
-		}{{nil, 2 * time.Second}, {errors.New("no response"), 2*time.Second + lateDeliveryWindow}} {
+		}{
+			{nil, 2 * time.Second},
+			{errors.New("no response"), 2*time.Second + lateDeliveryWindow},
+			{errors.New(errNotFromLeader.Error()), 2 * time.Second},
+		} {
 			if s.active() {
 				t.Fatal("suspended before any TimeoutNow")
 			}

@@ -15,8 +15,8 @@ import (
 	"github.com/harepost/harepost/raftstore/internal/rafttest"
 )
 
-// These tests run hashicorp/raft without this package. Each fails when raft has lost a flaw, and
-// names the workaround to delete.
+// Each of these tests fails when hashicorp/raft has lost a flaw, and names the workaround to delete.
+// So they run raft without this package, except for the flaw that has no workaround.
 
 // A bareNode is a raft node in memory, with raft's election timeout of a second.
 type bareNode struct {
@@ -24,7 +24,34 @@ type bareNode struct {
 	id    raft.ServerID
 	trans *raft.InmemTransport
 	log   bareLog
+
+	stable          bareStable
+	handleHeartbeat func(raft.RPC) // what raft's network transport would call
 }
+
+// A bareStable records the keys that raft writes.
+type bareStable struct {
+	raft.StableStore
+	written []string
+}
+
+func (s *bareStable) Set(key, value []byte) error {
+	s.written = append(s.written, string(key))
+	return s.StableStore.Set(key, value)
+}
+
+func (s *bareStable) SetUint64(key []byte, value uint64) error {
+	s.written = append(s.written, string(key))
+	return s.StableStore.SetUint64(key, value)
+}
+
+// A fastPathTransport keeps raft's handler of heartbeats, which the transport in memory ignores.
+type fastPathTransport struct {
+	*raft.InmemTransport
+	handler *func(raft.RPC)
+}
+
+func (t fastPathTransport) SetHeartbeatHandler(f func(raft.RPC)) { *t.handler = f }
 
 // A bareLog is a monotonic log whose reads and writes can hang.
 type bareLog struct {
@@ -60,12 +87,12 @@ func (v *valve) pass() {
 }
 
 func startBare(t *testing.T, id raft.ServerID) *bareNode {
-	n := &bareNode{id: id, log: bareLog{InmemStore: raft.NewInmemStore()}}
+	n := &bareNode{id: id, log: bareLog{InmemStore: raft.NewInmemStore()}, stable: bareStable{StableStore: raft.NewInmemStore()}}
 	_, n.trans = raft.NewInmemTransport(raft.ServerAddress(id))
 	c := raft.DefaultConfig()
 	c.LocalID, c.Logger, c.MaxAppendEntries = id, hclog.NewNullLogger(), appendEntries
 	var err error
-	n.Raft, err = raft.NewRaft(c, &raft.MockFSM{}, &n.log, raft.NewInmemStore(), raft.NewInmemSnapshotStore(), n.trans)
+	n.Raft, err = raft.NewRaft(c, &raft.MockFSM{}, &n.log, &n.stable, raft.NewInmemSnapshotStore(), fastPathTransport{n.trans, &n.handleHeartbeat})
 	rafttest.NoError(t, err)
 	t.Cleanup(func() {
 		rafttest.NoError(t, n.Shutdown().Error())
@@ -172,7 +199,7 @@ func TestRaftStillRejectsEntriesAfterASnapshot(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			leader, follower := startBare(t, "a"), startBare(t, "b") // neither campaigns without a configuration
 			leader.connect(follower)
-			header, to := raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte("a"), Addr: []byte("a")}, follower.trans.LocalAddr()
+			header, to := headerOf("a"), follower.trans.LocalAddr()
 			send := func(after, term uint64) bool {
 				var resp raft.AppendEntriesResponse
 				rafttest.NoError(t, leader.trans.AppendEntries(follower.id, to, &raft.AppendEntriesRequest{
@@ -201,4 +228,93 @@ func TestRaftStillRejectsEntriesAfterASnapshot(t *testing.T) {
 			}
 		})
 	}
+}
+
+// headerOf returns the header of a node's requests.
+func headerOf(id string) raft.RPCHeader {
+	return raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(id), Addr: []byte(id)}
+}
+
+// withBareVoter runs test with the voter b, which is in term 1 with one entry. The test plays the
+// voters a and c, through the transport others.
+func withBareVoter(t *testing.T, test func(t *testing.T, b *bareNode, others *raft.InmemTransport)) {
+	synctest.Test(t, func(t *testing.T) {
+		b := startBare(t, "b")
+		_, others := raft.NewInmemTransport("a")
+		others.Connect("b", b.trans)
+		b.trans.Connect("a", others)
+		voters := []raft.Server{{ID: "a", Address: "a"}, {ID: "b", Address: "b"}, {ID: "c", Address: "c"}}
+		rafttest.NoError(t, b.BootstrapCluster(raft.Configuration{Servers: voters}).Error())
+		test(t, b, others)
+	})
+}
+
+func TestRaftStillElectsALeaderOfAnothersTerm(t *testing.T) {
+	withBareVoter(t, func(t *testing.T, b *bareNode, others *raft.InmemTransport) {
+		preVote := <-others.Consumer()
+		preVote.Respond(&raft.RequestPreVoteResponse{Term: 2, Granted: true}, nil)
+		vote := <-others.Consumer()
+		synctest.Wait()
+		b.handleHeartbeat(raft.RPC{Command: &raft.AppendEntriesRequest{RPCHeader: headerOf("c"), Term: 3}, RespChan: make(chan raft.RPCResponse, 1)})
+		vote.Respond(&raft.RequestVoteResponse{Term: 2, Granted: true}, nil)
+		if synctest.Wait(); b.State() != raft.Leader || b.CurrentTerm() != 3 {
+			t.Error("raft ignores a vote that follows a heartbeat of a later term: delete heartbeat.go, if a leader also stores no entry after such a heartbeat")
+		}
+	})
+}
+
+func TestRaftStillCommitsEntriesThatWereNotCompared(t *testing.T) {
+	withBareVoter(t, func(t *testing.T, b *bareNode, others *raft.InmemTransport) {
+		for _, req := range []*raft.AppendEntriesRequest{
+			{RPCHeader: headerOf("a"), Term: 2, PrevLogEntry: 1, PrevLogTerm: 1, Entries: []*raft.Log{{Index: 2, Term: 2}}},
+			{RPCHeader: headerOf("c"), Term: 3, PrevLogEntry: 1, PrevLogTerm: 1, LeaderCommitIndex: 2}, // c has another entry 2
+		} {
+			rafttest.NoError(t, others.AppendEntries("b", "b", req, new(raft.AppendEntriesResponse)))
+		}
+		if b.CommitIndex() != 2 {
+			t.Error("raft commits only up to the end of a request: delete capCommit")
+		}
+	})
+}
+
+func TestRaftStillObeysTheTimeoutNowOfAFormerLeader(t *testing.T) {
+	withBareVoter(t, func(t *testing.T, b *bareNode, others *raft.InmemTransport) {
+		rafttest.NoError(t, others.AppendEntries("b", "b", &raft.AppendEntriesRequest{RPCHeader: headerOf("c"), Term: 3}, new(raft.AppendEntriesResponse)))
+		err := others.TimeoutNow("b", "b", &raft.TimeoutNowRequest{RPCHeader: headerOf("a")}, new(raft.TimeoutNowResponse))
+		if synctest.Wait(); b.State() != raft.Candidate {
+			t.Errorf("raft obeys only its leader's TimeoutNow: delete errNotFromLeader. The response: %v", err)
+		}
+	})
+}
+
+// stableStore also depends on these keys and their order. With any other, it would save wrong votes.
+func TestRaftStillSavesTheTermOfAVoteFirst(t *testing.T) {
+	withBareVoter(t, func(t *testing.T, b *bareNode, others *raft.InmemTransport) {
+		b.stable.written = nil
+		req := &raft.RequestVoteRequest{RPCHeader: headerOf("a"), Term: 2, LastLogIndex: 1, LastLogTerm: 1}
+		rafttest.NoError(t, others.RequestVote("b", "b", req, new(raft.RequestVoteResponse)))
+		if !slices.Equal(b.stable.written, []string{"CurrentTerm", keyVoteTerm, keyVoteCandidate}) {
+			t.Errorf("raft saves a vote as %q: delete stableStore's voteTerm, if no crash can now pair a new term with an old candidate", b.stable.written)
+		}
+	})
+}
+
+// A leader is lost just after it has promoted c, and b lacks that change. b needs the lost leader's
+// vote, and refuses c's requests. There is no workaround: the leader must return, or the operator
+// recovers c.
+func TestRaftStillRefusesAVoterWhosePromotionItLacks(t *testing.T) {
+	inScene(t, func(t *testing.T, s *scene) {
+		a, b, c := s.a, s.b, s.c
+		rafttest.NoError(t, a.node.raft.DemoteVoter(raft.ServerID(c.id), 0, 0).Error())
+		time.Sleep(time.Second)
+		s.play(func(m message) error { return dropIf(m.to == b.id && !isHeartbeat(m.request)) })
+		rafttest.NoError(t, a.node.raft.AddVoter(raft.ServerID(c.id), raft.ServerAddress(c.id), 0, 0).Error())
+		id := s.mustSend(a)
+		s.play(func(m message) error { return dropIf(m.touches(a.id)) })
+		if within(time.Minute, func() bool { return b.node.Leads() || c.node.Leads() }) {
+			t.Error("raft elects a new voter that the other voter does not know: delete that fault from doc.go and from the manual")
+		}
+		s.wantQueued(id)
+		s.mustSend(leaderOf(s.all))
+	})
 }
