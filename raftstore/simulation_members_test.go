@@ -7,7 +7,7 @@ import (
 )
 
 // loseDisk removes a follower from the cluster, empties its directory and adds it again.
-func (m *nemesis) loseDisk() func() {
+func (m strike) loseDisk() func() {
 	n := m.node()
 	if l := m.w.leader(); l == nil || l.node == n {
 		return nil
@@ -29,6 +29,7 @@ func (m *nemesis) loseDisk() func() {
 		n.cut(l, 100, "its disk is lost")
 	}
 	n.mem = newMem()
+	m.effects.Add(1)
 	<-n.turn
 	n.ensureUp()
 	m.rejoin(n)

@@ -36,6 +36,8 @@ type receivers struct {
 	w    *world
 	down atomic.Bool // receivers of kind away have an outage
 
+	missed atomic.Int64 // requests that have met that outage
+
 	mu  sync.Mutex
 	got map[string]*reception
 }
@@ -94,7 +96,10 @@ func (e simEgress) Do(r *outbound.Request, res *outbound.Result) {
 		return
 	}
 	switch kind := int(r.Port) - firstPort; {
-	case kind == hangs, kind == away && w.receivers.down.Load():
+	case kind == away && w.receivers.down.Load():
+		w.receivers.missed.Add(1)
+		fallthrough
+	case kind == hangs:
 		e.fail(r, res, leadership, 0, r.Timeout)
 	case kind == refuses:
 		e.fail(r, res, leadership, 404, 5*time.Millisecond)
