@@ -57,12 +57,12 @@ func TestChangeContinuesUnderTheNextLeader(t *testing.T) {
 	}
 }
 
-// A node of the last release cannot apply a manual attempt of a send, and must never get one.
-func TestKeepingRetriesWaitsForTheLastNodeOfTheLastRelease(t *testing.T) {
+// A node of release 0.6.0 cannot apply a manual attempt of a send, and must never get one.
+func TestOlderReleaseDelaysKeepingRetriesUntilItsLastNodeIsUpgraded(t *testing.T) {
 	t.Parallel()
 	c := newTestCluster(t, 3)
 	old, upgraded := c.nodes[2], c.nodes[2].Program
-	old.Program = []string{harnesstest.LastReleased(t)}
+	old.Program = []string{harnesstest.Released(t, "0.6.0")}
 	c.start()
 	c.createAccount()
 	defer c.logsOnFailure()
