@@ -4,13 +4,13 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
-	"strings"
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
 	"github.com/harepost/harepost/internal/randtest"
+	"github.com/harepost/harepost/test/must"
 )
 
 // A write torn at any byte loses all its entries or none. Earlier entries survive, and later
@@ -51,14 +51,14 @@ func tornTail(t *testing.T, rng *rand.Rand) {
 	for cut := last.off; cut <= last.end(); cut++ {
 		m := whole.clone()
 		copy(m[name][cut:], stale[cut:])
-		must := acked
+		kept := acked
 		if cut >= last.off+frameHeaderBytes+int64(last.storedBytes) {
-			must = len(appended)
+			kept = len(appended)
 		}
 		disk := m.disk(t)
 		got, err := recovered(disk, o)
 		if err == nil {
-			err = prefixOf(got, appended, must)
+			err = prefixOf(got, appended, kept)
 		}
 		if err == nil && len(got) != acked && len(got) != len(appended) {
 			err = fmt.Errorf("half a commit came back: %d entries of %d or %d", len(got), acked, len(appended))
@@ -177,16 +177,23 @@ func TestCrashDuringRecoveryAtEveryOperation(t *testing.T) {
 	t.Logf("%d crashes during recovery", cuts)
 }
 
-// tornDisks returns disks after power cuts during a commit, a rotation and a truncation.
+// tornDisks returns disks after power cuts during commits, rotations and truncations. The first disk
+// always ends with a torn write.
 func tornDisks(t *testing.T, rng *rand.Rand) []*vfs.MemFS {
 	mem := vfs.NewCrashableMem()
 	w := newWitness()
-	var disks []*vfs.MemFS
+	var disks []*vfs.MemFS // guarded by w.mu, as torn and tearing are
+	var torn *vfs.MemFS
+	tearing := false
 	choice := rand.New(rand.NewPCG(rng.Uint64(), 0))
+	// A path does not tell a segment from a spare: an open file keeps the name it was opened with.
 	keep := func(op errorfs.Op) error {
 		w.mu.Lock()
 		defer w.mu.Unlock()
-		if len(w.acked) > 0 && choice.IntN(12) == 0 && !strings.HasSuffix(op.Path, spareSuffix) {
+		if tearing && torn == nil && op.Kind == errorfs.OpFileSyncData {
+			torn = tearLastWrite(mem, choice)
+		}
+		if len(w.acked) > 0 && choice.IntN(6) == 0 {
 			disks = append(disks, mem.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: 50 * choice.IntN(3), RNG: choice}))
 		}
 		return nil
@@ -195,17 +202,32 @@ func tornDisks(t *testing.T, rng *rand.Rand) []*vfs.MemFS {
 	l.Start()
 	var appended []Entry
 	s := script{rounds: 8, perRound: 6, bytes: 2500}
-	if err := s.play(l, w, rng, &appended); err != nil {
-		t.Fatal(err)
-	}
-	if err := l.TruncateFront(l.LastIndex() / 2); err != nil {
-		t.Fatal(err)
-	}
-	if err := l.TruncateBack(l.LastIndex() - 2); err != nil {
-		t.Fatal(err)
-	}
+	must.NoError(t, s.play(l, w, rng, &appended))
+	w.mu.Lock()
+	tearing = true
+	w.mu.Unlock()
+	must.NoError(t, l.Append(Entry{Data: payload(1, l.NextIndex(), 5000)})) // longer than a block of the disk
+	must.NoError(t, w.wait(len(appended)+1))
+	must.NoError(t, l.TruncateFront(l.LastIndex()/2))
+	must.NoError(t, l.TruncateBack(l.LastIndex()-2))
 	mustClose(t, l)
-	return disks[:min(len(disks), 8)]
+	if torn == nil {
+		t.Fatal("no power cut tore a write: the test shows nothing")
+	}
+	rng.Shuffle(len(disks), func(i, j int) { disks[i], disks[j] = disks[j], disks[i] })
+	return append([]*vfs.MemFS{torn}, disks[:min(len(disks), 2)]...)
+}
+
+// tearLastWrite returns a disk that has kept only a part of an unsynced frame, or nil if there is no
+// such frame. At least every fourth power cut tears a frame that covers two blocks.
+func tearLastWrite(mem *vfs.MemFS, rng *rand.Rand) *vfs.MemFS {
+	for range 100 {
+		disk := mem.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: 50, RNG: rng})
+		if report, err := Verify(disk, testDir); err == nil && report.TornTail {
+			return disk
+		}
+	}
+	return nil
 }
 
 func recoverOften(t *testing.T, rng *rand.Rand, disk *vfs.MemFS, depth int) int {
