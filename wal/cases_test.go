@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -13,6 +14,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/harepost/harepost/internal/randtest"
+	"github.com/harepost/harepost/test/must"
 )
 
 // Open refuses modified or incomplete directories, and its error locates the problem.
@@ -21,6 +23,14 @@ func TestOpenRefusesDamagedDirectory(t *testing.T) {
 	names := built.segments()
 	last := Index(len(want))
 	reseal := func(b []byte) { putPageCRC(b) }
+	meta, _ := parseMeta(built[metaName][:headerBytes])
+	// rewrite stores the changed header of a frame in names[i], with a valid checksum.
+	rewrite := func(m image, i int, f frame) {
+		finishFrame(m[names[i]][f.off:][:frameHeaderBytes+len(f.payload)], &f.frameHeader, frameSeed(meta.salt, uint32(i+1)))
+	}
+	newest := len(names) - 1
+	newestFrames := built.frames(t, names[newest])
+	mark := newestFrames[len(newestFrames)-1]
 
 	cases := []struct {
 		name    string
@@ -66,12 +76,32 @@ func TestOpenRefusesDamagedDirectory(t *testing.T) {
 			m[names[len(names)-1]][frames[0].off+50] ^= 1
 		}, nil, "was synced"},
 		{"frame with a broken checksum chain", func(m image, o *Options) {
-			meta, _ := parseMeta(m[metaName][:headerBytes])
-			name := names[len(names)-1]
-			f := m.frames(t, name)[1]
+			f := newestFrames[1]
 			f.previous ^= 1
-			finishFrame(m[name][f.off:][:frameHeaderBytes+len(f.payload)], &f.frameHeader, frameSeed(meta.salt, uint32(len(names))))
+			rewrite(m, newest, f)
 		}, nil, "does not follow"},
+		{"frame that skips an index", func(m image, o *Options) {
+			f := mark
+			f.first++
+			rewrite(m, newest, f)
+		}, nil, "frame begins with entry"},
+		{"sealed segment with another last frame", func(m image, o *Options) {
+			next, _ := parseSegmentHeader(m[names[1]])
+			frames := m.frames(t, names[0])
+			f := frames[slices.IndexFunc(frames, func(f frame) bool { return f.end() == next.previousEnd })]
+			f.flags ^= flagReset // changes only the checksum
+			rewrite(m, 0, f)
+		}, nil, "segment end does not match"},
+		{"segment that skips an index", func(m image, o *Options) {
+			h := segmentHeader{version: formatVersion, number: meta.lastSegment + 1, first: last + 2, identity: meta.identity, salt: meta.salt,
+				previous: meta.lastSegment, previousEnd: mark.end(), previousCRC: mark.crc}
+			m[h.fileName()] = make([]byte, MinSegmentBytes)
+			h.encode(m[h.fileName()])
+			longer := meta
+			longer.lastSegment++
+			longer.encode(m[metaName])
+			longer.encode(m[metaName][headerBytes:])
+		}, nil, "the next begins with"},
 		{"bit flip in a sealed segment", func(m image, o *Options) {
 			frames := m.frames(t, names[0])
 			m[names[0]][frames[1].off+45] ^= 4
@@ -155,6 +185,20 @@ func TestOpenAcceptsIntactDirectory(t *testing.T) {
 				t.Error(err)
 			}
 		})
+	}
+}
+
+// Close syncs its mark, without which damage to the last commit would pass for a torn write.
+func TestDamageToLastCommitIsFoundAfterCloseAndPowerCut(t *testing.T) {
+	mem := vfs.NewCrashableMem()
+	l := mustOpen(t, Options{FS: mem, SegmentBytes: MinSegmentBytes, Logger: quiet})
+	must.NoError(t, l.Append(Entry{Data: []byte("last")}))
+	mustClose(t, l)
+	m := imageOf(t, mem.CrashClone(vfs.CrashCloneCfg{}))
+	m[m.segments()[0]][headerBytes+frameHeaderBytes] ^= 1
+	got, err := recovered(m.disk(t), Options{SegmentBytes: MinSegmentBytes})
+	if damage, is := errors.AsType[*CorruptionError](err); !is || damage.Offset != headerBytes {
+		t.Errorf("%d entries came back, with the error %v", len(got), err)
 	}
 }
 
