@@ -9,6 +9,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
+
+	"github.com/harepost/harepost/test/must"
 )
 
 // scrubOptions make segments of a few entries, whose bytes can be found in the files.
@@ -53,6 +55,39 @@ func TestScrubLeavesNoBytesOfEarlierEntries(t *testing.T) {
 		if got, err := recovered(fs, scrubOptions(fs)); err != nil || len(got) != 25 || got[0].Index != Index(entries+1) {
 			t.Errorf("after %d entries, %d later ones came back: %v", entries, len(got), err)
 		}
+	}
+}
+
+func TestScrubbedBytesStayDeletedAfterPowerCut(t *testing.T) {
+	for name, before := range map[string]func(*testing.T, *Log){
+		"in segments": func(*testing.T, *Log) {},
+		// The next scrub then neither starts a segment nor drops any.
+		"in recycled files": func(t *testing.T, l *Log) {
+			refused := errors.New("refused")
+			if err := l.Scrub(t.Context(), func(Index) error { return refused }); !errors.Is(err, refused) {
+				t.Fatal(err)
+			}
+			l.mu.Lock()
+			first := l.segments[0]
+			l.mu.Unlock()
+			must.NoError(t, l.TruncateFront(l.NextIndex()))
+			l.waitFor(func() bool { return first.removed })
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			mem, w := vfs.NewCrashableMem(), newWitness()
+			l := mustOpen(t, w.watch(scrubOptions(mem)))
+			defer mustClose(t, l)
+			l.Start()
+			appendAll(t, l, w, 1, "secret")
+			before(t, l)
+			must.NoError(t, l.Scrub(t.Context(), func(last Index) error { return l.TruncateFront(last + 1) }))
+			for name, content := range imageOf(t, mem.CrashClone(vfs.CrashCloneCfg{})) {
+				if bytes.Contains(content, []byte("secret")) {
+					t.Errorf("%s has come back with bytes of a scrubbed entry", name)
+				}
+			}
+		})
 	}
 }
 
