@@ -351,6 +351,32 @@ func TestNothingIsAcknowledgedAfterAFailureElsewhere(t *testing.T) {
 	}
 }
 
+// A disk that has failed once may report success although it has dropped data.
+func TestFailedVoteFailsTheLogAlthoughTheDiskRecovers(t *testing.T) {
+	failing := false
+	w := newWitness()
+	l := mustOpen(t, w.watch(Options{FS: onWrite(vfs.NewMem(), func(op errorfs.Op) error {
+		if failing && op.Kind == errorfs.OpFileSyncData {
+			failing = false
+			return syscall.EIO
+		}
+		return nil
+	})}))
+	failing = true
+	check := func(what string, err error) {
+		t.Helper()
+		if !errors.Is(err, ErrFailed) || !errors.Is(err, syscall.EIO) {
+			t.Errorf("%s: got %v, want the first failure", what, err)
+		}
+	}
+	check("SetStable", l.SetStable([]byte("vote")))
+	check("Failed", w.failed)
+	check("SetStable again", l.SetStable([]byte("vote")))
+	check("Append", l.Append(Entry{}))
+	check("TruncateFront", l.TruncateFront(1))
+	check("Close", l.Close())
+}
+
 // A short write fails the log even if the file system reports no error.
 func TestShortWriteIsAFailure(t *testing.T) {
 	disk := &shortDisk{FS: vfs.NewMem()}
