@@ -21,9 +21,10 @@ type disk interface {
 	fill(leaveBytes int64) error
 	free() error
 
-	// fail makes writes to new blocks fail. repair undoes that and checks the file system; the node
-	// must be stopped during the repair.
+	// fail makes writes to new blocks fail, and abort makes all writes fail. repair undoes both and
+	// checks the file system; the node must be stopped during the repair.
 	fail(ctx context.Context) error
+	abort() error
 	repair(ctx context.Context) error
 
 	// erase removes everything.
@@ -39,6 +40,7 @@ func (d plainDisk) dir() string                  { return string(d) }
 func (d plainDisk) fill(int64) error             { return errNoDisk }
 func (d plainDisk) free() error                  { return errNoDisk }
 func (d plainDisk) fail(context.Context) error   { return errNoDisk }
+func (d plainDisk) abort() error                 { return errNoDisk }
 func (d plainDisk) repair(context.Context) error { return errNoDisk }
 func (d plainDisk) erase() error                 { return removeContents(string(d)) }
 
@@ -57,7 +59,7 @@ func removeContents(dir string) error {
 
 // A loopDisk is an ext4 file system in a sparse file on a tmpfs. Shrinking the tmpfs to its used
 // size leaves no space for blocks that were never written. The loop device then fails such writes
-// with EIO, which ext4 reports to fsync once.
+// with EIO or ENOSPC, which ext4 reports to fsync once.
 //
 //	back/       tmpfs
 //	back/image  the file
@@ -159,6 +161,15 @@ func (d *loopDisk) usedBytes() (int64, error) {
 func (d *loopDisk) resize(bytes int64) error {
 	if err := unix.Mount("", d.back, "", unix.MS_REMOUNT, fmt.Sprintf("size=%d", bytes)); err != nil {
 		return fmt.Errorf("torture: resize %s to %d bytes: %w", d.back, bytes, err)
+	}
+	return nil
+}
+
+// abort aborts the journal, as ext4 itself does after an error. The kernel may then refuse the rest
+// of the remount with EROFS.
+func (d *loopDisk) abort() error {
+	if err := unix.Mount("", d.data, "", unix.MS_REMOUNT, "abort"); err != nil && !errors.Is(err, unix.EROFS) {
+		return fmt.Errorf("torture: abort the file system at %s: %w", d.data, err)
 	}
 	return nil
 }

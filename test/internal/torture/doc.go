@@ -25,7 +25,8 @@
 //
 // After every event each node accepts sends, and deliveries continue, within
 // [Options].RecoveryTimeout. In a rolling restart or upgrade, the retries of a send are
-// accepted within [Options].MaxRetry. While the load is paused, and at the end:
+// accepted within [Options].MaxRetry. A node whose disk fails exits with status 3. While the load is
+// paused, and at the end:
 //
 //   - every acknowledged send has been received, and every acknowledged message has been received at
 //     each endpoint of its application;

@@ -92,8 +92,7 @@ func (r *run) fullDisk(ctx context.Context, e *Event) error {
 	return n.disk.free()
 }
 
-// failingDisk makes a node's writes to new blocks fail until the node exits or is killed, and then
-// repairs the disk.
+// failingDisk makes a node's writes fail until the node exits, and then repairs the disk.
 func (r *run) failingDisk(ctx context.Context, e *Event) error {
 	n := r.leaderOrFollower()
 	e.describe("%s", r.nodeName(n))
@@ -103,14 +102,8 @@ func (r *run) failingDisk(ctx context.Context, e *Event) error {
 		return err
 	}
 	r.faultInjected()
-	if err := r.sendLarge(ctx, n, maxDiskFault); err != nil {
+	if err := r.awaitStorageExit(ctx, e, n); err != nil {
 		return err
-	}
-	if n.Running() {
-		e.describe("; killed, since it did not exit")
-		n.Kill()
-	} else {
-		e.describe("; it exited: %s", n.Process.State())
 	}
 	if err := sleep(ctx, r.duration(100*time.Millisecond, 2*time.Second)); err != nil {
 		return err
@@ -119,6 +112,44 @@ func (r *run) failingDisk(ctx context.Context, e *Event) error {
 		return err
 	}
 	return n.start()
+}
+
+const (
+	// exitStorageFailed is the exit status of a server whose disk has failed.
+	exitStorageFailed = 3
+	// maxStorageExit bounds the wait for that exit. It only ends the wait for a node that never exits.
+	maxStorageExit = time.Minute
+)
+
+// awaitStorageExit waits for a node on a failing disk to exit with exitStorageFailed. Any other
+// outcome is a violation. The node is not running afterwards, unless there is an error.
+//
+// At first only writes to new blocks fail. The kernel may report that as a full disk, on which a
+// node rightly keeps running. So if the node has not exited after maxDiskFault, all its writes fail.
+func (r *run) awaitStorageExit(ctx context.Context, e *Event, n *node) error {
+	if err := r.sendLarge(ctx, n, maxDiskFault); err != nil {
+		return err
+	}
+	if n.Running() {
+		e.describe("; file system aborted")
+		if err := n.disk.abort(); err != nil {
+			return err
+		}
+		if err := r.sendLarge(ctx, n, maxStorageExit); err != nil {
+			return err
+		}
+	}
+	if n.Running() {
+		e.describe("; killed, since it did not exit")
+		r.recordViolation("%s did not exit within %s although all its writes failed", n.ID, maxStorageExit)
+		n.Kill()
+		return nil
+	}
+	e.describe("; it exited: %s", n.Process.State())
+	if n.Process.ExitCode() != exitStorageFailed {
+		r.recordViolation("%s ended with %s on a failing disk, want exit status %d", n.ID, n.Process.State(), exitStorageFailed)
+	}
+	return nil
 }
 
 // sendLarge makes large sends until n exits, for at most d.
