@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/raftstore/internal/rafttest"
 	"github.com/harepost/harepost/test/marker"
 )
 
@@ -103,4 +104,39 @@ func TestScrubbedFollowerAcceptsRepeatedEntries(t *testing.T) {
 			}
 		}
 	})
+}
+
+// A follower skips raft's comparison only for entries that its snapshot covers. It then commits
+// nothing beyond the request, because the rest of its log may be a deposed leader's.
+func TestSkipCompactedTrustsOnlyEntriesOfSnapshot(t *testing.T) {
+	fs := diskWithLog(t, 11, 15)
+	n, _ := prepareNode(t, fs)
+	must(t, n.snapshots.Publish(10, 1, rafttest.ThreeServers(), 1, 10))
+	_, err := openLogAt(t, n, fs, 10)
+	must(t, err)
+	type request struct{ prev, first, last, commit uint64 } // first and last are 0 without entries
+	check := func(sent, want request) {
+		t.Helper()
+		req := &raft.AppendEntriesRequest{PrevLogEntry: sent.prev, PrevLogTerm: 1, LeaderCommitIndex: sent.commit}
+		for i := sent.first; i <= sent.last; i++ {
+			req.Entries = append(req.Entries, &raft.Log{Index: i})
+		}
+		req = n.skipCompacted(req)
+		got := request{prev: req.PrevLogEntry, commit: req.LeaderCommitIndex}
+		if len(req.Entries) > 0 {
+			got.first, got.last = req.Entries[0].Index, req.Entries[len(req.Entries)-1].Index
+		}
+		if got != want {
+			t.Errorf("the request %+v became %+v, want %+v", sent, got, want)
+		}
+	}
+	check(request{5, 6, 8, 20}, request{0, 0, 0, 10})
+	check(request{8, 9, 12, 20}, request{0, 11, 12, 12})
+	check(request{10, 11, 12, 11}, request{0, 11, 12, 11})
+	check(request{11, 12, 13, 20}, request{11, 12, 13, 20})
+
+	// An empty log lacks the entries between the snapshot and a later request.
+	n.store.Start()
+	must(t, n.store.Replace(10, 1))
+	check(request{11, 12, 13, 20}, request{11, 12, 13, 20})
 }
