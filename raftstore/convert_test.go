@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math"
 	"math/rand/v2"
 	"net/http"
 	"net/http/httptest"
@@ -27,6 +28,7 @@ import (
 	"github.com/harepost/harepost/raftstore/internal/logstore"
 	"github.com/harepost/harepost/raftstore/internal/membership"
 	"github.com/harepost/harepost/raftstore/internal/rafttest"
+	"github.com/harepost/harepost/raftstore/internal/snapshot"
 	"github.com/harepost/harepost/transport"
 	"github.com/harepost/harepost/wal"
 )
@@ -120,6 +122,7 @@ func converting(i *Identity) *offline {
 
 func TestASingleNodeBecomesAClusterAndBack(t *testing.T) {
 	h := newDataDir(t)
+	clusterTerm := uint64(1) // the highest term that the directory has seen
 	for round := range 3 {
 		e := h.open(nil)
 		h.requireAcked(e)
@@ -139,9 +142,11 @@ func TestASingleNodeBecomesAClusterAndBack(t *testing.T) {
 		if c := newest.Configuration.Servers; len(c) != 1 || c[0] != (raft.Server{ID: "n1", Address: "a1"}) {
 			t.Errorf("the configuration is %v", c)
 		}
-		if term, err := logstore.CurrentTerm(replica.store); err != nil || term < newest.Term || newest.Term < 1 {
-			t.Errorf("raft's term is %d, the snapshot's %d", term, newest.Term)
+		if term, err := logstore.CurrentTerm(replica.store); err != nil || term < newest.Term || newest.Term < clusterTerm {
+			t.Errorf("raft's term is %d and the snapshot's %d, after a cluster with term %d", term, newest.Term, clusterTerm)
 		}
+		clusterTerm += 5 // as after elections
+		rafttest.NoError(t, logstore.RaiseTerm(replica.store, clusterTerm))
 		rafttest.NoError(t, e.Close())
 		if i.Converting() || i.ClusterID() == "" {
 			t.Error("the directory was not converted")
@@ -150,6 +155,9 @@ func TestASingleNodeBecomesAClusterAndBack(t *testing.T) {
 		rafttest.NoError(t, Detach(h.fs, "data", "wal", "state", false))
 		if in, err := InCluster(h.fs, "data"); in || err != nil {
 			t.Errorf("the directory is still in a cluster: %v", err)
+		}
+		if in, err := InCluster(h.fs.CrashClone(vfs.CrashCloneCfg{}), "data"); in || err != nil {
+			t.Errorf("after a power cut the directory is in a cluster again: %v", err)
 		}
 	}
 	e := h.open(nil)
@@ -265,4 +273,18 @@ func TestDetachRefusesUnsafeDirectories(t *testing.T) {
 	e = h.open(nil)
 	h.requireAcked(e)
 	rafttest.NoError(t, e.Close())
+}
+
+// A received state may need entries that have not arrived yet. A single node would never get them.
+func TestDetachRefusesStateThatIsAheadOfLog(t *testing.T) {
+	h := newDataDir(t)
+	e := h.open(nil)
+	h.send(e, 5)
+	rafttest.NoError(t, e.Close())
+	openIdentity(t, h.fs, "n1")
+	applied, _, err := snapshot.PeekState(h.fs, "data/state")
+	rafttest.NoError(t, err)
+	s := openStoreOf(t, h.fs)
+	rafttest.NoError(t, errors.Join(s.DeleteRange(applied, math.MaxUint64), s.Close()))
+	rafttest.ErrorContains(t, Detach(h.fs, "data", "wal", "state", true), ErrIdentity, fmt.Sprintf("the log ends at %d and the state at %d", applied-1, applied))
 }
