@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 	"github.com/hashicorp/raft"
 
 	"github.com/harepost/harepost/engine"
@@ -292,6 +293,33 @@ func TestInterruptedRecoveryResumes(t *testing.T) {
 		t.Errorf("the node recovered with %v", r.Servers)
 	}
 	openIdentity(t, h.fs, "n1")
+}
+
+// A node with the new cluster's configuration and the old cluster's id would be a second leader of
+// the old cluster. So a recovery is recorded first, even if it commits no entry.
+func TestRecoveryIsRecordedBeforeConfigurationChanges(t *testing.T) {
+	h := newDataDir(t)
+	e := h.open(nil)
+	h.send(e, 5)
+	rafttest.NoError(t, e.Close())
+	i := openIdentity(t, h.fs, "n1")
+	rafttest.NoError(t, i.BeginConversion())
+	rafttest.NoError(t, h.open(converting(i)).Close())
+
+	var crashed *vfs.MemFS
+	fs := rafttest.OnChange(h.fs, func(op errorfs.Op) error {
+		if strings.HasSuffix(op.Path, "meta.json") && crashed == nil {
+			crashed = h.fs.CrashClone(vfs.CrashCloneCfg{})
+		}
+		return nil
+	})
+	r, err := RecoverQuorum(t.Context(), RecoverOptions{FS: fs, Dir: "data", NodeID: "n1", Engine: h.options(nil), Logger: silent})
+	rafttest.NoError(t, err)
+	if crashed == nil || r.Unproven > 0 {
+		t.Fatalf("the recovery wrote no snapshot, or committed entries: %+v", r)
+	}
+	_, err = OpenIdentity(crashed, "data", "n1")
+	rafttest.ErrorContains(t, err, ErrIdentity, "recover", "again")
 }
 
 // A missing key file is detected only after the replay. The node can then still rejoin its old
