@@ -2,6 +2,7 @@ package logstore
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"reflect"
 	"slices"
@@ -322,4 +323,21 @@ func TestGetLogReturnsPlaceholdersAfterSnapshot(t *testing.T) {
 	s.Installed(1, 9)
 	rafttest.NoError(t, s.DeleteRange(41, 45))
 	check("a snapshot of one entry", map[uint64]any{1: none, 2: uint64(0), 45: uint64(0), 46: none})
+}
+
+// A deposed leader's entries must not be served from memory after a snapshot has replaced them.
+func TestReplaceDropsCachedEntries(t *testing.T) {
+	s := mustOpenStore(t, smallOptions(vfs.NewMem()))
+	defer mustCloseStore(t, s)
+	rafttest.NoError(t, s.StoreLogs(entriesOf(3, 1, 60, 50)))
+	rafttest.NoError(t, s.Replace(40, 7))
+	var l raft.Log
+	if err := s.GetLog(39, &l); !errors.Is(err, raft.ErrLogNotFound) {
+		t.Errorf("a deleted entry has the term %d, %v", l.Term, err)
+	}
+	for index, want := range map[uint64]uint64{40: 7, 41: 0, 60: 0} {
+		if err := s.GetLog(index, &l); err != nil || l.Term != want || len(l.Data) > 0 {
+			t.Errorf("entry %d has the term %d and %d bytes, %v; want a placeholder of term %d", index, l.Term, len(l.Data), err, want)
+		}
+	}
 }
