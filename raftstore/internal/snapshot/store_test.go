@@ -19,6 +19,9 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/harepost/harepost/engine/backup"
+	"github.com/harepost/harepost/engine/command"
+	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/internal/randtest"
 	"github.com/harepost/harepost/raftstore/internal/rafttest"
 	"github.com/harepost/harepost/wal"
@@ -296,6 +299,35 @@ func TestAHostileStreamIsRefused(t *testing.T) {
 	refused("older than announced", *m, streamOf(t, 121, filesOf(t, stream)), "ends at index 120")
 	if names, err := fs.List("data"); err != nil || len(names) != 1 {
 		t.Errorf("written elsewhere: %q, %v", names, err)
+	}
+}
+
+// The body of an in-memory delivery is only in the log, and a receiver gets no entry that its
+// snapshot covers.
+func TestSnapshotIsRefusedWhenStateNeedsCoveredEntry(t *testing.T) {
+	fs := vfs.NewMem()
+	st := rafttest.NewState(t, fs, "data/state")
+	st.Grow(5)
+	rec := delivery.Record{
+		ID: delivery.MakeID(delivery.Sequence(time.Unix(1_800_000_000, 0)), 7), Account: 1, Method: "POST",
+		Target: delivery.Target{URL: "https://a.example/", Scheme: "https", Host: "a.example", Port: 443, URI: "/"},
+		Policy: delivery.Policy{MaxAttempts: 1, Timeout: time.Second},
+	}
+	rec.NotBefore = rec.ID.UnixMilli()
+	accept := command.AppendAccept(nil, &command.Accept{Record: delivery.AppendRecord(nil, &rec)})
+	rafttest.NoError(t, st.Apply([]state.Entry{{Index: 6, Command: accept}}, nil))
+	sender := openSnapshots(t, fs)
+	sender.SetCheckpoint(st.FlushAndCheckpoint)
+	publishOwn(t, sender, st)
+	m, stream := readNewest(t, sender)
+
+	s := openSnapshots(t, vfs.NewMem())
+	if err := receive(s, m, bytes.NewReader(stream)); err == nil || !strings.Contains(err.Error(), "needs the log from index 6") {
+		t.Errorf("a snapshot that covers the delivery's entry: %v", err)
+	}
+	m.Index = 5
+	if err := receive(s, m, bytes.NewReader(stream)); err != nil {
+		t.Errorf("a snapshot that ends before the delivery's entry: %v", err)
 	}
 }
 
