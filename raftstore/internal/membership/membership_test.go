@@ -242,6 +242,13 @@ func TestOldCopiesAreRefused(t *testing.T) {
 			}
 			return older
 		}},
+		"another directory that was started too often to compare incarnations": {20, func(t *testing.T, _, _ vfs.FS) vfs.FS {
+			other := vfs.NewMem()
+			for range maxIncarnations + 2 {
+				openIdentity(t, other, "n2")
+			}
+			return other
+		}},
 	} {
 		for _, peerRestarts := range []bool{false, true} {
 			t.Run(fmt.Sprint(name, ", peer restarts: ", peerRestarts), func(t *testing.T) {
