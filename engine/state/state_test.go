@@ -19,6 +19,7 @@ import (
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/state/internal/keys"
 	"github.com/harepost/harepost/internal/randtest"
+	"github.com/harepost/harepost/test/must"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -236,6 +237,30 @@ func TestDurableIndexesSurviveCrash(t *testing.T) {
 	if crashed.Applied() != 60 || crashed.Low() != low {
 		t.Fatalf("after the crash: applied %d, low %d, want 60, %d", crashed.Applied(), crashed.Low(), low)
 	}
+}
+
+// Durable reports the flushed indexes, however many entries were applied since.
+func TestDurableExcludesUnflushedEntries(t *testing.T) {
+	fs := vfs.NewCrashableMem()
+	s := openState(t, fs, Options{MemTableBytes: 8 << 20}) // too large to be flushed unasked
+	h := newModelLog(1)
+	for range 100 {
+		h.step()
+	}
+	rng := rand.New(rand.NewPCG(1, 1))
+	check := func(when string, flushed uint64) {
+		t.Helper()
+		applied, low, err := s.Durable()
+		must.NoError(t, err)
+		crashed := openState(t, fs.CrashClone(vfs.CrashCloneCfg{}), Options{})
+		must.Equal(t, when+": applied after a crash", crashed.Applied(), flushed)
+		must.Equal(t, when+": durable applied and low", [2]uint64{applied, low}, [2]uint64{crashed.Applied(), crashed.Low()})
+	}
+	applyAll(t, s, rng, h.log[:60], 10)
+	check("before the first flush", 0)
+	must.NoError(t, s.Flush())
+	applyAll(t, s, rng, h.log[60:], 10)
+	check("after a flush and more entries", 60)
 }
 
 func TestVerifyFindsInconsistencies(t *testing.T) {
