@@ -13,6 +13,7 @@ import (
 	"github.com/harepost/harepost/engine/job"
 	"github.com/harepost/harepost/engine/state/internal/keys"
 	"github.com/harepost/harepost/internal/randtest"
+	"github.com/harepost/harepost/test/must"
 )
 
 // A delivery that was cancelled in memory and then dropped by retention does not reappear after a
@@ -79,6 +80,33 @@ func TestRebuildSkipsCancelledAndDroppedDelivery(t *testing.T) {
 				t.Errorf("%d in memory, want only the delivery after the cancelled one", s.InMemory())
 			}
 		})
+	}
+}
+
+// A delivery that has had an attempt is in Pebble. If Rebuild put it into memory too, it would be
+// attempted as if it were new.
+func TestRebuildSkipsAttemptedDeliveries(t *testing.T) {
+	h := newModelLog(1)
+	for range 300 {
+		h.step()
+	}
+	fs := vfs.NewMem()
+	s := openState(t, fs, Options{})
+	applyAll(t, s, h.rng, h.log, 20)
+	want := s.InMemory()
+	must.NoError(t, errors.Join(s.Flush(), s.Close()))
+	s = openState(t, fs, Options{})
+	removals := 0
+	for _, e := range h.log[s.Low()-1:] {
+		before := s.InMemory()
+		must.NoError(t, s.Rebuild(e))
+		if s.InMemory() < before {
+			removals++
+		}
+	}
+	must.Equal(t, "deliveries in memory", s.InMemory(), want)
+	if removals == 0 {
+		t.Error("no rebuilt delivery has had an attempt: the test shows nothing")
 	}
 }
 
