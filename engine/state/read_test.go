@@ -13,6 +13,7 @@ import (
 
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/command"
+	"github.com/harepost/harepost/test/must"
 )
 
 // A disk error during a lookup must not be reported as an absent key.
@@ -67,6 +68,35 @@ func TestIdempotentReportsReadErrors(t *testing.T) {
 		s2.Close()
 		if failed == nil {
 			break
+		}
+	}
+}
+
+// A lookup reads Pebble in one way if the filter knows the key, and in another until the filter is built.
+func TestIdempotentReportsReadErrorsWithAndWithoutFilter(t *testing.T) {
+	for _, filtered := range []bool{false, true} {
+		var failing atomic.Bool
+		broken := errors.New("the disk is broken")
+		fs := errorfs.Wrap(vfs.NewMem(), errorfs.InjectorFunc(func(op errorfs.Op) error {
+			if failing.Load() && op.Kind == errorfs.OpFileReadAt {
+				return broken
+			}
+			return nil
+		}))
+		s := openState(t, fs, Options{})
+		newKeyLog(t, s).addMessages(s, keyStart, 10)
+		must.NoError(t, errors.Join(s.Flush(), s.Close()))
+		started := make(chan struct{})
+		s = openState(t, fs, Options{CacheBytes: 1, CompactAfter: started}) // every lookup reads the disk
+		if filtered {
+			close(started)
+			awaitFilter(t, s)
+		}
+		failing.Store(true)
+		_, found, err := s.Idempotent(keyOwner(3), keyHash(3), keyStart, keyDay)
+		failing.Store(false)
+		if !errors.Is(err, broken) {
+			t.Errorf("filtered %t: found %t, with the error %v", filtered, found, err)
 		}
 	}
 }
