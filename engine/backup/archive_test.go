@@ -4,6 +4,7 @@ import (
 	"archive/tar"
 	"bufio"
 	"bytes"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io"
@@ -13,6 +14,7 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/test/harnesstest"
+	"github.com/harepost/harepost/test/must"
 )
 
 func sample(t testing.TB) []byte {
@@ -88,6 +90,26 @@ func TestEveryCutIsFound(t *testing.T) {
 	for n := range end {
 		if _, err := Read(reader(whole[:n]), nil); err == nil {
 			t.Fatalf("the first %d of %d bytes pass for a backup", n, len(whole))
+		}
+	}
+}
+
+// A backup that was unpacked and packed again may be a valid archive with other files.
+func TestMissingOrAddedFileIsFound(t *testing.T) {
+	const name = "state/000004.sst"
+	for want, change := range map[string]func(*Writer) error{
+		name + " is missing": func(w *Writer) error {
+			_, err := fmt.Fprintf(&w.sums, "%x  %s\n", sha256.Sum256(nil), name)
+			return err
+		},
+		name + " is not listed": func(w *Writer) error { return w.header(name, 0) },
+	} {
+		var out bytes.Buffer
+		w, err := NewWriter(&out, Manifest{})
+		must.NoError(t, err)
+		must.NoError(t, errors.Join(change(w), w.Close()))
+		if _, err := Read(&out, nil); !errors.Is(err, ErrDamaged) || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want that %s", err, want)
 		}
 	}
 }
