@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"bytes"
 	"context"
 	"io"
 	"net/http"
@@ -13,6 +14,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/harepost/harepost/engine/command"
+	"github.com/harepost/harepost/engine/state"
+	"github.com/harepost/harepost/test/must"
 )
 
 // A send is a duplicate for exactly 24 hours, also across a restart. Expired keys are dropped.
@@ -96,6 +99,45 @@ func TestIdempotencyWindowEnds(t *testing.T) {
 		}
 		closeEngine(t, e)
 	}
+}
+
+// A finishCookie is a function that the applier calls at the moment when a proposer would continue.
+type finishCookie func(error)
+
+func (c finishCookie) Delivery() *state.InMemory { return nil }
+func (c finishCookie) Applied(*state.Entry)      {}
+func (c finishCookie) Finish(err error)          { c(err) }
+
+// The next send with the key may begin as soon as the first has finished, and looks only in the state.
+func TestSendWithIdempotencyKeyFinishesOnlyOnceTheKeyIsStored(t *testing.T) {
+	t.Parallel()
+	fs := vfs.NewCrashableMem()
+	first := openEngine(t, testOptions(t, fs))
+	a := newAccount(t, first)
+	e := openEngine(t, testOptions(t, fs.CrashClone(vfs.CrashCloneCfg{})))
+
+	// The first engine only encodes the command.
+	s := sendTo(receiver(t, func(http.ResponseWriter, *http.Request) {}), "x")
+	s.IdempotencyKey = "ord_123"
+	r, err := first.Send(t.Context(), a, s)
+	must.NoError(t, err)
+	var accept []byte
+	logged(t, first, func(_ uint64, k command.Kind, cmd []byte) {
+		if k == command.KindAccept {
+			accept = bytes.Clone(cmd)
+		}
+	})
+
+	var found bool
+	finished := make(chan error, 1)
+	must.NoError(t, e.log.Append(walTerm, accept, finishCookie(func(err error) {
+		if err == nil {
+			_, found, err = e.state().Idempotent(a, idempotencyHash(s), r.CreatedAt, time.Hour)
+		}
+		finished <- err
+	})))
+	must.NoError(t, <-finished)
+	must.Equal(t, "the key is found when the send finishes", found, true)
 }
 
 // 200 concurrent sends with one key, a power cut, and 200 more sends create a single delivery.
