@@ -15,12 +15,15 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
+	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/internal/randtest"
+	"github.com/harepost/harepost/test/must"
 )
 
 // ledger records the acknowledged and the received sends of a crash test.
@@ -219,6 +222,38 @@ func TestFailingDiskEndsTheEngine(t *testing.T) {
 			t.Error(err)
 		}
 	}
+}
+
+// The failure of the log alone stops the engine, without a later write that would find it.
+func TestOneFailedSyncOfTheLogEndsTheEngineImmediately(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		var failing atomic.Bool
+		o := testOptions(t, errorfs.Wrap(vfs.NewMem(), errorfs.InjectorFunc(func(op errorfs.Op) error {
+			if op.Kind == errorfs.OpFileSyncData && strings.Contains(op.Path, "/"+walDir+"/") && failing.Swap(false) {
+				return syscall.EIO
+			}
+			return nil
+		})))
+		failed := make(chan error, 1)
+		o.Failed = func(err error) { failed <- err }
+		e, err := Open("data", o)
+		must.NoError(t, err)
+		defer e.Close() // returns the failure
+		a := newAccount(t, e)
+		synctest.Wait() // until the next segment is prepared
+		failing.Store(true)
+		must.NoError(t, e.log.Append(walTerm, command.AppendDeleteDomain(nil, a, "none.example"), nil))
+		synctest.Wait()
+		select {
+		case err := <-failed:
+			if !errors.Is(err, syscall.EIO) {
+				t.Errorf("the engine failed with %v", err)
+			}
+		default:
+			t.Errorf("the engine has not failed; a sync has: %t", !failing.Load())
+		}
+	})
 }
 
 // On a full disk or an exhausted quota the engine refuses sends and waits for space.
