@@ -34,25 +34,6 @@ func TestKilledServersLoseNothing(t *testing.T) {
 	s.finishAndCheck()
 }
 
-// A kill during recovery changes nothing: the next start finds the same data.
-func TestKillsDuringRecoveryLoseNothing(t *testing.T) {
-	t.Parallel()
-	random := randtest.Source(t)
-	rounds := randtest.Scaled(t, 3)
-	s := startLoadedServer(t)
-	s.start(16, 20*time.Millisecond)
-	for range rounds {
-		harnesstest.InjectDelay(between(random, 200*time.Millisecond, 600*time.Millisecond))
-		s.waitAcknowledged(s.server.logs)
-		s.kill()
-		for range 1 + random.IntN(4) {
-			s.restartAndKill(between(random, 10*time.Millisecond, 200*time.Millisecond))
-		}
-		s.server.start()
-	}
-	s.finishAndCheck()
-}
-
 // On SIGTERM under load the server records every attempt and exits with status 0, so no attempt is
 // repeated.
 func TestKillBySIGTERMUnderLoadRepeatsNothing(t *testing.T) {

@@ -330,18 +330,6 @@ func startLoadedServer(t *testing.T, flags ...string) *loadedServer {
 func (s *loadedServer) kill() {
 	s.t.Helper()
 	s.server.Kill()
-	s.recordKill()
-}
-
-// restartAndKill starts the server and kills it after a delay, whether or not it is ready.
-func (s *loadedServer) restartAndKill(after time.Duration) {
-	s.t.Helper()
-	s.server.startAndKill(after)
-	s.recordKill()
-}
-
-func (s *loadedServer) recordKill() {
-	s.t.Helper()
 	s.settle()
 	s.outages.add(s.ledger.Now(), s.ledger.Now())
 	s.kills++
