@@ -66,9 +66,11 @@ var errNoVote = errors.New("raftstore: vote refused: this node has just started,
 // errNotFromLeader refuses a TimeoutNow whose sender is not the receiver's leader.
 //
 // That message has no term, so raft v1.8.0 obeys it however late it arrives. Its receiver could then
-// be elected during a later leader's lease. The sender's own lease is covered by a leaseSuspension.
+// be elected during another leader's lease. The sender protects its own lease by a leaseSuspension,
+// but only for lateDeliveryWindow, and not across its restart. Closing that gap needs a term on the
+// wire. It can cause stale reads and repeated attempts for half an election timeout, but no loss.
 // TestRaftStillObeysTheTimeoutNowOfAFormerLeader fails when this is obsolete.
-var errNotFromLeader = errors.New("raftstore: transfer refused: the target does not follow this leader")
+var errNotFromLeader = errors.New("raftstore: transfer refused: the target does not follow this leader; try again")
 
 func (t *trackingTransport) checkRequest(rpc *raft.RPC) error {
 	switch req := rpc.Command.(type) {

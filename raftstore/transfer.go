@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"sync"
 	"time"
 
@@ -41,13 +42,19 @@ func (s *leaseSuspension) send(send func() error) error {
 	defer s.mu.Unlock()
 	s.inFlight--
 	end := s.now().Add(s.election)
-	if err != nil && err.Error() != errNotFromLeader.Error() { // a refusal arrives as text, and is final
+	if err != nil && !isRefusedTransfer(err) {
 		end = end.Add(lateDeliveryWindow)
 	}
 	if end.After(s.until) {
 		s.until = end
 	}
 	return err
+}
+
+// isRefusedTransfer reports whether the target has refused a TimeoutNow. That message then has no
+// later effect, and the transfer may be repeated. raft passes a peer's error on as text.
+func isRefusedTransfer(err error) bool {
+	return strings.HasSuffix(err.Error(), errNotFromLeader.Error())
 }
 
 // active reports whether a TimeoutNow may still cause an election.
@@ -133,7 +140,9 @@ func (n *Node) transfer(id raft.ServerID, address raft.ServerAddress) error {
 		n.awaitStepDown(term)
 		return nil
 	}
-	n.failedTransfers.add(term, id)
+	if !isRefusedTransfer(err) {
+		n.failedTransfers.add(term, id)
+	}
 	n.awaitTransferEnd()
 	return fmt.Errorf("raftstore: transfer: %w", err)
 }

@@ -99,3 +99,27 @@ func TestNoVoteRightAfterAStart(t *testing.T) {
 		}
 	})
 }
+
+// A target that has lost contact refuses the transfer. That must cost the leader no more than a
+// transfer that succeeds.
+func TestRefusedTransferCanBeRepeated(t *testing.T) {
+	inScene(t, func(t *testing.T, s *scene) {
+		a, c := s.a, s.c
+		transfer := func() error { return a.node.Transfer(t.Context(), raft.ServerID(c.id), raft.ServerAddress(c.id)) }
+		s.play(func(m message) error {
+			_, isTimeoutNow := m.request.(*raft.TimeoutNowRequest)
+			return dropIf(m.touches(c.id) && !isTimeoutNow)
+		})
+		time.Sleep(3 * time.Second)
+		if err := transfer(); err == nil || !isRefusedTransfer(err) {
+			t.Fatalf("a transfer to a node that knows no leader: %v", err)
+		}
+		s.heal()
+		if time.Sleep(2 * time.Second); !a.node.Certain() {
+			t.Error("the lease is still suspended")
+		}
+		if err := transfer(); err != nil {
+			t.Errorf("the second transfer: %v", err)
+		}
+	})
+}
