@@ -40,7 +40,7 @@ func TestSendHasNoEffectWhenCommittedInLaterTerm(t *testing.T) {
 		must(t, err)
 		synctest.Wait()
 
-		released, proposed := make(chan struct{}), make(chan raft.Future, 1)
+		released, proposed := make(chan struct{}), make(chan error, 1)
 		release := sync.OnceFunc(func() { close(released) })
 		defer release() // before the engines are closed
 		b := leader.node.batcher
@@ -49,7 +49,7 @@ func TestSendHasNoEffectWhenCommittedInLaterTerm(t *testing.T) {
 			b.apply = apply
 			<-released
 			f := apply(data)
-			proposed <- f
+			proposed <- f.Error() // before the batcher has the future, which is not safe for two goroutines
 			return f
 		}
 		sent := make(chan error, 1)
@@ -62,7 +62,7 @@ func TestSendHasNoEffectWhenCommittedInLaterTerm(t *testing.T) {
 		moveLeadership(t, follower, leader)
 		release()
 		time.Sleep(time.Minute)
-		if err := (<-proposed).Error(); err != nil {
+		if err := <-proposed; err != nil {
 			t.Fatalf("raft has not committed the batch: %v", err)
 		}
 
