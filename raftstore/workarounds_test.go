@@ -308,8 +308,10 @@ func TestRaftStillRefusesAVoterWhosePromotionItLacks(t *testing.T) {
 		rafttest.NoError(t, a.node.raft.DemoteVoter(raft.ServerID(c.id), 0, 0).Error())
 		time.Sleep(time.Second)
 		s.play(func(m message) error { return dropIf(m.to == b.id && !isHeartbeat(m.request)) })
-		rafttest.NoError(t, a.node.raft.AddVoter(raft.ServerID(c.id), raft.ServerAddress(c.id), 0, 0).Error())
-		id := s.mustSend(a)
+		promotion := a.node.raft.AddVoter(raft.ServerID(c.id), raft.ServerAddress(c.id), 0, 0)
+		time.Sleep(100 * time.Millisecond)
+		id := s.mustSend(a) // raft ignores c's response to the promotion if that is very fast, but counts the next
+		rafttest.NoError(t, promotion.Error())
 		s.play(func(m message) error { return dropIf(m.touches(a.id)) })
 		if within(time.Minute, func() bool { return b.node.Leads() || c.node.Leads() }) {
 			t.Error("raft elects a new voter that the other voter does not know: delete that fault from doc.go and from the manual")
