@@ -140,6 +140,33 @@ func TestConcurrentReadsSeeFinishedWrites(t *testing.T) {
 	}
 }
 
+// The writer must be descheduled for a whole flush, so the test runs more threads than there are CPUs.
+func TestFlushBesideWritesLeavesEarlierWritesReadable(t *testing.T) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(4 * runtime.NumCPU()))
+	db := openSmall(t, Options{FS: vfs.NewMem()})
+	var written atomic.Uint64
+	var done atomic.Bool
+	var writer sync.WaitGroup
+	defer writer.Wait()
+	defer done.Store(true)
+	writer.Go(func() {
+		for !done.Load() {
+			if err := set(db, "a", binary.BigEndian.AppendUint64(nil, written.Load()+1)); err != nil {
+				t.Error(err)
+				return
+			}
+			written.Add(1)
+		}
+	})
+	for flush := range 3000 {
+		want := written.Load()
+		must(t, db.Flush())
+		if value, err := db.GetCopy([]byte("a")); want > 0 && (err != nil || binary.BigEndian.Uint64(value) < want) {
+			t.Fatalf("after flush %d, the key has write %x instead of %x or later: %v", flush, value, want, err)
+		}
+	}
+}
+
 func TestBatchesWaitInTheBufferUntilDelayOrSize(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db := openSmall(t, Options{FS: vfs.NewMem()})
