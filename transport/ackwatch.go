@@ -28,6 +28,8 @@ type ackState struct {
 // receiver is, so a slow response is never affected.
 //
 // TCP_USER_TIMEOUT would be simpler, but it also ends connections to a receiver that reads slowly.
+//
+// Each connection has its own ackWatch, so an attempt shares the lock only with the watch's timer.
 type ackWatch struct {
 	mu        sync.Mutex
 	timer     *time.Timer

@@ -63,6 +63,7 @@
 //
 // # Idle connections
 //
+// The pool of idle connections is sharded by destination, and its bounds apply to all shards together.
 // An idle connection is kept for Options.IdleConnDuration. It is kept for a shorter time if the
 // receiver announces a shorter keep-alive timeout, or has been seen to close idle connections sooner
 // (idletime.go). A connection that the receiver has closed is released within six seconds. On Linux,

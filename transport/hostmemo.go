@@ -5,45 +5,53 @@ import (
 	"sync"
 )
 
-// memoHosts is the number of destinations that a hostMemo remembers at least. It holds twice as many.
+// memoHosts is about the number of keys that a memo remembers at least. It holds twice as many.
 const memoHosts = 32768
 
-// A hostMemo remembers a small value about each recent destination. It is safe for concurrent use.
+// A memo remembers a small value about each recent key. It is safe for concurrent use, and sharded
+// because taking a connection from the pool reads a memo.
 //
-// Its keys are hashes, so the collector need not scan it if V has no pointers. Two destinations
+// It stores hashes of the keys, so the collector need not scan it if V has no pointers. Two keys
 // share a hash too rarely to matter for a hint, and the random seed prevents choosing such names. A
 // list in order of use would have pointers, so there are two generations instead.
-type hostMemo[V any] struct {
+type memo[K comparable, V any] struct {
+	shards [shardCount]memoShard[V]
+}
+
+// A hostMemo is a memo about destinations.
+type hostMemo[V any] = memo[destination, V]
+
+type memoShard[V any] struct {
 	mu            sync.Mutex
 	recent, older map[uint64]V
 }
 
-var memoSeed = maphash.MakeSeed()
-
-// get returns the value of d, or the zero value.
-func (m *hostMemo[V]) get(d destination) V {
-	key := maphash.Comparable(memoSeed, d)
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return m.getLocked(key)
+// get returns the value of key, or the zero value.
+func (m *memo[K, V]) get(key K) V {
+	hash := maphash.Comparable(hostSeed, key)
+	s := &m.shards[hash%shardCount]
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.getLocked(hash)
 }
 
-// change replaces the value of d by the result of f, and returns the earlier one.
-func (m *hostMemo[V]) change(d destination, f func(V) V) (was V) {
-	key := maphash.Comparable(memoSeed, d)
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	was = m.getLocked(key)
-	if m.recent == nil || len(m.recent) == memoHosts {
-		m.recent, m.older = make(map[uint64]V), m.recent
+// change replaces the value of key by the result of f, and returns the earlier one.
+func (m *memo[K, V]) change(key K, f func(V) V) (was V) {
+	hash := maphash.Comparable(hostSeed, key)
+	s := &m.shards[hash%shardCount]
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	was = s.getLocked(hash)
+	if s.recent == nil || len(s.recent) == memoHosts/shardCount {
+		s.recent, s.older = make(map[uint64]V), s.recent
 	}
-	m.recent[key] = f(was)
+	s.recent[hash] = f(was)
 	return was
 }
 
-func (m *hostMemo[V]) getLocked(key uint64) V {
-	if v, ok := m.recent[key]; ok {
+func (s *memoShard[V]) getLocked(hash uint64) V {
+	if v, ok := s.recent[hash]; ok {
 		return v
 	}
-	return m.older[key]
+	return s.older[hash]
 }

@@ -33,9 +33,7 @@ func TestNewConnectionsAreCountedByReason(t *testing.T) {
 		}, "expired"},
 		"no space": {reply(200, ""), func(t *testing.T, tr *Transport, req *Request) {
 			c := taken(t, tr, req)
-			tr.pool.mu.Lock()
 			tr.pool.maxBytes = 0
-			tr.pool.mu.Unlock()
 			tr.pool.put(c, time.Now())
 		}, "pool_full"},
 		"closed while idle": {reply(200, ""), func(t *testing.T, tr *Transport, req *Request) {

@@ -1,6 +1,8 @@
 package transport
 
 import (
+	"hash/maphash"
+	"math"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -10,6 +12,9 @@ import (
 )
 
 const (
+	// shardCount is the number of shards of the pool and of each memo: twice the cores of a large server.
+	shardCount = 64
+
 	// maxIdleBytes is the budget for the memory of idle connections, as conn.measure estimates it.
 	maxIdleBytes = 256 << 20
 
@@ -39,74 +44,64 @@ type destination struct {
 //
 // A destination is in the pool only while it has a kept connection, idle or in use.
 // Connections leave one at a time, so that few are open without being counted.
+//
+// The pool is sharded by destination, and taking or returning a connection locks only its shard. The
+// bounds apply to the totals of all shards, because a few destinations often have most connections.
 type pool struct {
 	hostConns  int
-	idleConns  int
+	idleConns  int64
 	maxSockets int64
-	maxHosts   int
-	maxBytes   int
+	maxHosts   int64
+	maxBytes   int64
 	connFor    time.Duration // maximum age of a connection
-	times      *idleTimes    // locked after mu
-	openings   openings      // locked after mu
+	times      *idleTimes    // locked after a shard
+	openings   openings
 
-	open  atomic.Int64 // connections, in use or idle
-	idle  atomic.Int64
-	hosts atomic.Int64
+	shards [shardCount]poolShard
+	poolTotals
+	open   atomic.Int64 // connections, in use or idle
+	closed atomic.Bool
 
 	// sockets counts each socket from before its dial until after its close.
 	sockets atomic.Int64
 
-	mu     sync.Mutex
-	stacks *simplelru.LRU[destination, *idleStack]
-	slots  []idleSlot     // all idle connections, in no order
-	owners map[tenant]int // the weight of each owner's idle connections
-	bytes  int
-	closed bool
-}
-
-// idleStack holds a destination's idle connections; the last is the newest.
-type idleStack struct {
-	conns  []*conn
-	weight int
-}
-
-// An idleSlot has the time of a connection's next check, so that a sweep touches only those due.
-type idleSlot struct {
-	conn *conn
-	due  time.Time
-}
-
-// pooled is the place of a connection in the pool. It is guarded by pool.mu.
-type pooled struct {
-	stack *idleStack // nil unless the connection is idle
-	slot  int
+	// evicting keeps two goroutines from evicting for the same excess. It is locked before a shard.
+	evicting sync.Mutex
 }
 
 func newPool(o Options) *pool {
-	return &pool{
+	p := &pool{
 		hostConns:  o.HostConns,
-		idleConns:  o.IdleConns,
+		idleConns:  int64(o.IdleConns),
 		maxSockets: int64(o.Conns),
-		maxHosts:   o.Hosts,
+		maxHosts:   int64(o.Hosts),
 		maxBytes:   maxIdleBytes,
 		connFor:    o.ConnDuration,
 		times:      newIdleTimes(o.IdleConnDuration),
-		stacks:     newLRU[destination, *idleStack](o.Hosts),
-		owners:     make(map[tenant]int),
 	}
+	for i := range p.shards {
+		p.shards[i].totals = &p.poolTotals
+		p.shards[i].stacks = newLRU[destination, *idleStack](math.MaxInt) // trim enforces maxHosts
+	}
+	return p
+}
+
+func (p *pool) shardOf(d destination) *poolShard {
+	return &p.shards[maphash.Comparable(hostSeed, d)%shardCount]
 }
 
 // get removes and returns the newest idle connection to d, or nil. The caller must check that it is
 // fresh.
 func (p *pool) get(d destination) *conn {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	stack, ok := p.stacks.Get(d)
+	s := p.shardOf(d)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	stack, ok := s.stacks.Peek(d)
 	if !ok || len(stack.conns) == 0 {
 		return nil
 	}
 	c := stack.conns[len(stack.conns)-1]
-	p.removeLocked(c, len(stack.conns)-1)
+	s.removeLocked(c, len(stack.conns)-1)
 	c.proven = true
 	return c
 }
@@ -117,14 +112,12 @@ func (p *pool) reserve() {
 	if p.sockets.Add(1) <= p.maxSockets {
 		return
 	}
-	p.mu.Lock()
-	if len(p.slots) == 0 {
-		p.mu.Unlock()
-		return
+	for p.idle.Load() > 0 {
+		if c := p.evictOne(nil); c != nil {
+			p.retire(c, reasonPoolFull)
+			return
+		}
 	}
-	c := p.evictLocked(p.victimLocked(nil))
-	p.mu.Unlock()
-	p.retire(c, reasonPoolFull)
 }
 
 // release ends the reservation of a socket that is closed, or was never opened.
@@ -153,87 +146,25 @@ func (p *pool) put(c *conn, now time.Time) {
 	}
 	c.idle = now
 	c.measure()
-	p.mu.Lock()
-	evicted := p.addLocked(c)
-	p.mu.Unlock()
-	for _, c := range evicted {
+	s, due := p.shardOf(c.dest), now.Add(min(checkInterval, p.times.longestFor(c)))
+	s.mu.Lock()
+	added := !p.closed.Load() && s.addLocked(c, due, p.hostConns)
+	s.mu.Unlock()
+	if !added {
 		p.retire(c, reasonPoolFull)
+		return
 	}
-}
-
-// addLocked adds c, and removes and returns the connections that exceed a bound.
-func (p *pool) addLocked(c *conn) (evicted []*conn) {
-	stack, known := p.stacks.Get(c.dest)
-	if p.closed || known && len(stack.conns) >= p.hostConns {
-		return []*conn{c}
-	}
-	if !known {
-		if p.stacks.Len() == p.maxHosts {
-			_, oldest, _ := p.stacks.RemoveOldest()
-			for len(oldest.conns) > 0 {
-				evicted = append(evicted, p.evictLocked(oldest.conns[0]))
-			}
-		}
-		stack = new(idleStack)
-		p.stacks.Add(c.dest, stack)
-		p.hosts.Store(int64(p.stacks.Len()))
-	}
-	c.pooled = pooled{stack: stack, slot: len(p.slots)}
-	stack.conns = append(stack.conns, c)
-	p.slots = append(p.slots, idleSlot{c, c.idle.Add(min(checkInterval, p.times.longestFor(c)))})
-	p.countLocked(c, 1)
-	for len(p.slots) > p.idleConns || p.bytes > p.maxBytes {
-		evicted = append(evicted, p.evictLocked(p.victimLocked(c)))
-	}
-	return evicted
-}
-
-// countLocked adds c to the totals if sign is 1, and subtracts it if sign is -1.
-func (p *pool) countLocked(c *conn, sign int) {
-	const bytesPerWeight = 64 << 10 // an unusually large connection counts as several
-	weight := sign * (1 + c.bytes/bytesPerWeight)
-	c.stack.weight += weight
-	if c.owner != 0 {
-		if sum := p.owners[c.owner] + weight; sum > 0 {
-			p.owners[c.owner] = sum
-		} else {
-			delete(p.owners, c.owner)
-		}
-	}
-	p.bytes += sign * c.bytes
-	p.idle.Store(int64(len(p.slots)))
-}
-
-// removeLocked takes c, which is at index i of its stack, out of the pool.
-func (p *pool) removeLocked(c *conn, i int) {
-	c.stack.conns = slices.Delete(c.stack.conns, i, i+1)
-	last := len(p.slots) - 1
-	p.slots[c.slot] = p.slots[last]
-	p.slots[c.slot].conn.slot = c.slot
-	p.slots = slices.Delete(p.slots, last, last+1)
-	p.countLocked(c, -1)
-	c.stack = nil
-}
-
-// evictLocked takes c out of the pool for good, and returns it for the caller to close.
-func (p *pool) evictLocked(c *conn) *conn {
-	p.removeLocked(c, slices.Index(c.stack.conns, c))
-	p.forgetEmptyLocked(c.dest)
-	return c
-}
-
-func (p *pool) forgetEmptyLocked(d destination) {
-	if stack, ok := p.stacks.Peek(d); ok && len(stack.conns) == 0 {
-		p.stacks.Remove(d)
-		p.hosts.Store(int64(p.stacks.Len()))
+	for _, evicted := range p.trim(c) {
+		p.retire(evicted, reasonPoolFull)
 	}
 }
 
 // drop closes a connection that is not in the pool.
 func (p *pool) drop(c *conn, why reason) {
-	p.mu.Lock()
-	p.forgetEmptyLocked(c.dest)
-	p.mu.Unlock()
+	s := p.shardOf(c.dest)
+	s.mu.Lock()
+	s.forgetEmptyLocked(c.dest)
+	s.mu.Unlock()
 	p.open.Add(-1)
 	p.openings.ended(c.dest, why)
 	c.abort()
@@ -250,15 +181,16 @@ func (p *pool) retire(c *conn, why reason) {
 
 // dropOlder closes the connections to d that have been idle since before t.
 func (p *pool) dropOlder(d destination, t time.Time) {
+	s := p.shardOf(d)
 	for {
-		p.mu.Lock()
-		stack, ok := p.stacks.Peek(d)
+		s.mu.Lock()
+		stack, ok := s.stacks.Peek(d)
 		if !ok || len(stack.conns) == 0 || !stack.conns[0].idle.Before(t) {
-			p.mu.Unlock()
+			s.mu.Unlock()
 			return
 		}
-		c := p.evictLocked(stack.conns[0])
-		p.mu.Unlock()
+		c := s.evictLocked(stack.conns[0])
+		s.mu.Unlock()
 		p.drop(c, reasonFailed)
 	}
 }
@@ -266,13 +198,9 @@ func (p *pool) dropOlder(d destination, t time.Time) {
 // sweep checks the connections that are due by now, and closes those that have no further use.
 func (p *pool) sweep(now time.Time) {
 	var due []*conn
-	p.mu.Lock()
-	for i := range p.slots {
-		if !p.slots[i].due.After(now) {
-			due = append(due, p.slots[i].conn)
-		}
+	for i := range p.shards {
+		due = p.shards[i].appendDue(due, now)
 	}
-	p.mu.Unlock()
 	for _, c := range due {
 		switch why, closed := p.check(c, now); {
 		case closed:
@@ -284,11 +212,12 @@ func (p *pool) sweep(now time.Time) {
 }
 
 // check evicts c if it has expired, is surplus, or was closed by its receiver. It returns reasonBusy
-// if c stays. The lock keeps attempts away from the socket; no call under it can block.
+// if c stays. The shard's lock keeps attempts away from the socket; no call under it can block.
 func (p *pool) check(c *conn, now time.Time) (why reason, closed bool) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if c.stack == nil || p.slots[c.slot].due.After(now) { // an attempt has taken it meanwhile
+	s := p.shardOf(c.dest)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if c.stack == nil || s.slots[c.slot].due.After(now) { // an attempt has taken it meanwhile
 		return reasonBusy, false
 	}
 	idle, limit := now.Sub(c.idle), p.times.limit(c, now)
@@ -302,26 +231,20 @@ func (p *pool) check(c *conn, now time.Time) (why reason, closed bool) {
 	case idle >= surplusIdle && !slices.Contains(steady, c):
 		why = reasonExpired
 	default:
-		p.slots[c.slot].due = now.Add(min(checkInterval, limit-idle))
+		s.slots[c.slot].due = now.Add(min(checkInterval, limit-idle))
 		return reasonBusy, false
 	}
-	p.evictLocked(c)
+	s.evictLocked(c)
 	return why, closed
 }
 
 // close closes every idle connection; those in use are closed by put.
 func (p *pool) close() {
-	var all []*conn
-	p.mu.Lock()
-	p.closed = true
-	for len(p.slots) > 0 {
-		all = append(all, p.evictLocked(p.slots[0].conn))
-	}
-	p.stacks.Purge()
-	p.hosts.Store(0)
-	p.mu.Unlock()
-	for _, c := range all {
-		p.retire(c, reasonExpired)
+	p.closed.Store(true)
+	for i := range p.shards {
+		for _, c := range p.shards[i].evictOldestHosts(math.MaxInt) {
+			p.retire(c, reasonExpired)
+		}
 	}
 }
 

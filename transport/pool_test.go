@@ -50,6 +50,14 @@ func newPoolTest(t testing.TB, change func(*Options)) *poolTest {
 	t.Cleanup(func() {
 		pt.p.close()
 		pt.counts(0, 0, 0)
+		if n := pt.p.bytes.Load(); n != 0 {
+			t.Errorf("an empty pool counts %d bytes", n)
+		}
+		for i := range pt.p.owners {
+			if weight := pt.p.owners[i].Load(); weight != 0 {
+				t.Errorf("in an empty pool, an owner has the weight %d", weight)
+			}
+		}
 		ln.Close()
 	})
 	return pt
@@ -135,9 +143,9 @@ func TestPoolBounds(t *testing.T) {
 	hosts := []string{"first", "second", "third"}
 	old, newer := pt.used(hosts[0]), pt.used(hosts[1])
 	pt.p.put(old, pt.now)
-	pt.p.put(newer, pt.now)
-	pt.p.put(pt.p.get(old.dest), pt.now) // old is now the one used last
-	pt.p.put(pt.used(hosts[2]), pt.now)
+	pt.p.put(newer, pt.now.Add(1))
+	pt.p.put(pt.p.get(old.dest), pt.now.Add(2)) // old is now the one used last
+	pt.p.put(pt.used(hosts[2]), pt.now.Add(3))
 	pt.counts(2, 2, 2)
 	if !isClosed(newer) || isClosed(old) {
 		t.Error("the least recently used destination was not evicted")
@@ -396,9 +404,6 @@ func TestPoolKeepsItsBudgetOfBytes(t *testing.T) {
 		pt.p.put(c, pt.now)
 	}
 	pt.counts(3, 3, 3)
-	if pt.p.close(); pt.p.bytes != 0 || len(pt.p.owners) != 0 {
-		t.Errorf("an empty pool counts %d bytes and %d owners", pt.p.bytes, len(pt.p.owners))
-	}
 }
 
 func TestSweepReleasesConnectionThatItsReceiverClosed(t *testing.T) {
@@ -443,4 +448,29 @@ func BenchmarkSweep(b *testing.B) {
 		pt.p.sweep(pt.now)
 	}
 	pt.counts(conns, conns, conns)
+}
+
+// BenchmarkPoolParallel takes and returns connections of 4,096 destinations and 64 owners. To see
+// which locks wait, run it with -cpu 16 and -mutexprofile.
+func BenchmarkPoolParallel(b *testing.B) {
+	pt := newPoolTest(b, func(o *Options) { o.IdleConns = 1 << 20 })
+	shared := idleConn(b, pt.ln, "").socket // the pool only closes it
+	dests := make([]destination, 4096)
+	for i := range dests {
+		dests[i] = destination{host: fmt.Sprintf("hooks.customer%d.example.com", i), port: 443}
+	}
+	b.ResetTimer()
+	b.RunParallel(func(pb *testing.PB) {
+		for pb.Next() {
+			i := rand.IntN(len(dests))
+			c := pt.p.get(dests[i])
+			if c == nil {
+				c = &conn{socket: shared, dest: dests[i], made: pt.now, owner: tenant(1 + i%64)}
+				pt.p.reserve()
+				pt.p.opened(c)
+			}
+			pt.p.times.allows(c, pt.now.Add(time.Second))
+			pt.p.put(c, pt.now)
+		}
+	})
 }
