@@ -11,20 +11,19 @@ import (
 // Only a retry replaces its connection. Closing it at the failure would make healthy URLs of the
 // same host pay for the handshakes.
 type balancers struct {
-	unavailableAt hostMemo[time.Duration] // of the latest 502, 503 or 504, since processStart
+	unavailableAt timeMemo[destination] // of the latest 502, 503 or 504
 }
 
-// processStart lets a hostMemo hold monotonic times without a pointer.
-var processStart = time.Now()
-
 func (b *balancers) noteStatus(d destination, status int) {
-	if status >= http.StatusBadGateway && status <= http.StatusGatewayTimeout {
-		b.unavailableAt.change(d, func(time.Duration) time.Duration { return time.Since(processStart) })
+	if isUnavailable(status) {
+		b.unavailableAt.set(d, time.Now())
 	}
 }
 
 // isSuspect reports whether the destination has been unavailable since c was opened.
-func (b *balancers) isSuspect(c *conn) bool {
-	at := b.unavailableAt.get(c.dest)
-	return at != 0 && c.made.Sub(processStart) <= at
+func (b *balancers) isSuspect(c *conn) bool { return !b.unavailableAt.get(c.dest).Before(c.made) }
+
+// isUnavailable reports whether another instance of a receiver may not respond with this status.
+func isUnavailable(status int) bool {
+	return status >= http.StatusBadGateway && status <= http.StatusGatewayTimeout
 }

@@ -37,6 +37,8 @@ type conn struct {
 	keptAlive bool // see keepAliveFor
 	quiet     bool // see checkTLSForBatch
 
+	hasAlternative bool // dest has another address of remote's family
+
 	wroteLarge bool          // the last request was large
 	owner      tenant        // of the last attempt
 	announced  time.Duration // idle time allowed by the receiver's Keep-Alive header; 0: none

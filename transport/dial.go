@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"math/rand/v2"
 	"net"
 	"net/netip"
 	"os"
@@ -17,11 +16,6 @@ import (
 	"github.com/harepost/harepost/transport/internal/dnsclient"
 )
 
-const (
-	maxDials    = 4           // addresses tried for one attempt
-	minDialTime = time.Second // per address, when several remain
-)
-
 // dialer makes connections: it resolves the name, checks every address, connects to one
 // that is allowed, and does the TLS handshake. It never resolves twice.
 type dialer struct {
@@ -29,17 +23,20 @@ type dialer struct {
 	resolver  *resolver
 	tls       *handshaker
 	protocols *protocolSet
+	failures  failedAddresses
+	pool      *pool // for spare sockets
 	net       net.Dialer
 	proxy     *proxyDialer // nil: connections are made directly
 	log       *slog.Logger
 }
 
-func newDialer(o Options, g *guard, r *resolver, h *handshaker) *dialer {
+func newDialer(o Options, g *guard, r *resolver, h *handshaker, p *pool) *dialer {
 	d := &dialer{
 		guard:     g,
 		resolver:  r,
 		tls:       h,
 		protocols: newProtocolSet(),
+		pool:      p,
 		proxy:     newProxyDialer(o),
 		log:       o.Logger,
 	}
@@ -50,16 +47,16 @@ func newDialer(o Options, g *guard, r *resolver, h *handshaker) *dialer {
 
 // newRestrictedDialer returns the dialer for Restricted requests. Sharing r is safe, because it
 // caches unfiltered addresses and each dialer checks them at every use.
-func newRestrictedDialer(o Options, r *resolver, h *handshaker) *dialer {
+func newRestrictedDialer(o Options, r *resolver, h *handshaker, p *pool) *dialer {
 	o.ProxyResolves = false
-	return newDialer(o, newGuard(o.PortalEgressAllow, o.Forbidden), r, h)
+	return newDialer(o, newGuard(o.PortalEgressAllow, o.Forbidden), r, h, p)
 }
 
 // newOperatorDialer returns the dialer for requests to an OperatorURL.
-func newOperatorDialer(o Options, r *resolver, h *handshaker) *dialer {
+func newOperatorDialer(o Options, r *resolver, h *handshaker, p *pool) *dialer {
 	g := newGuard(o.EgressAllow, o.Forbidden)
 	g.allowsPrivate = true
-	return newDialer(o, g, r, h)
+	return newDialer(o, g, r, h, p)
 }
 
 // dialerOf returns the dialer whose guard applies to dest.
@@ -161,9 +158,14 @@ func (d *dialer) dial(dest destination, req *Request, res *Result) (*conn, *faul
 	if f == faultNotHTTP1 {
 		c, f = d.openForHTTP2(dest, req, res)
 	}
+	hasAlternative := hasOtherOfFamily(addrs, res.RemoteIP)
 	if f != nil {
+		if hasAlternative && !f.isLocal() { // connect knows nothing of a failed handshake
+			d.failures.note(dest, res.RemoteIP)
+		}
 		return nil, f
 	}
+	c.hasAlternative = hasAlternative
 	if !c.forwarded { // otherwise the proxy resolves the name for each request
 		c.renew = renew
 	}
@@ -208,10 +210,9 @@ func (d *dialer) open(dest destination, addrs []netip.Addr, protocols []string, 
 func (d *dialer) openOnce(dest destination, addrs []netip.Addr, protocols []string, q quirks, req *Request, res *Result) (_ *conn, _ *fault, refused bool) {
 	began := time.Now()
 	deadline := req.setupDeadline(res, began)
-	tcp, addr, err := d.connect(dest, addrs, deadline)
+	tcp, err := d.connect(dest, addrs, deadline, res)
 	connected := time.Now()
 	res.Timing.Connect += connected.Sub(began)
-	res.RemoteIP = addr
 	if err != nil {
 		return nil, d.proxy.explain(err, dest, res), false
 	}
@@ -220,8 +221,8 @@ func (d *dialer) openOnce(dest destination, addrs []netip.Addr, protocols []stri
 		tcp.Close()
 		return nil, faultNoResources, false
 	}
-	c := &conn{Conn: s, socket: s, dest: dest, remote: addr, made: connected}
-	c.forwarded = d.proxy.serves(dest.host, addr, dest.port) && d.proxy.forwards(dest)
+	c := &conn{Conn: s, socket: s, dest: dest, remote: res.RemoteIP, made: connected}
+	c.forwarded = d.proxy.serves(dest.host, c.remote, dest.port) && d.proxy.forwards(dest)
 	if dest.tls {
 		waited, err := d.tls.handshake(c, req, deadline, protocols, q)
 		res.Started = res.Started.Add(waited)
@@ -243,75 +244,6 @@ func (d *dialer) openOnce(dest destination, addrs []netip.Addr, protocols []stri
 	}
 	c.roundTrip = s.roundTrip()
 	return c, nil, false
-}
-
-// connect tries the addresses in order. Each gets a share of the remaining time, so that an address
-// that drops packets does not fail the attempt.
-func (d *dialer) connect(dest destination, addrs []netip.Addr, deadline time.Time) (tcp *net.TCPConn, addr netip.Addr, err error) {
-	if len(addrs) == 0 { // the proxy resolves the name
-		ctx, cancel := context.WithDeadline(context.Background(), deadline)
-		defer cancel()
-		tcp, err = d.proxy.connect(ctx, dest, addr)
-		return tcp, addr, err
-	}
-	order := candidates(addrs, rand.IntN)
-	for i := range order {
-		addr = order[i]
-		left := time.Until(deadline)
-		share := min(max(left/time.Duration(len(order)-i), minDialTime), left)
-		tcp, err = d.connectOne(dest, addr, share)
-		if err == nil || !time.Now().Before(deadline) || connectFault(err) == faultNoResources {
-			break
-		}
-	}
-	return tcp, addr, err
-}
-
-// candidates returns up to maxDials addresses in the order to try them. IPv4 comes first, because
-// IPv6 is broken more often. Each family starts at a random address and contributes at least one.
-// addrs must list IPv4 before IPv6.
-func candidates(addrs []netip.Addr, random func(n int) int) []netip.Addr {
-	fours := 0
-	for fours < len(addrs) && addrs[fours].Is4() {
-		fours++
-	}
-	four, six := addrs[:fours], addrs[fours:]
-	n := min(len(four), maxDials-min(len(six), 1))
-	order := make([]netip.Addr, 0, maxDials)
-	order = appendRotated(order, four, n, random)
-	return appendRotated(order, six, min(len(six), maxDials-n), random)
-}
-
-// appendRotated appends n of addrs to order, starting at a random index.
-func appendRotated(order, addrs []netip.Addr, n int, random func(n int) int) []netip.Addr {
-	if n == 0 {
-		return order
-	}
-	first := random(len(addrs))
-	for i := range n {
-		order = append(order, addrs[(first+i)%len(addrs)])
-	}
-	return order
-}
-
-func (d *dialer) connectOne(dest destination, addr netip.Addr, share time.Duration) (*net.TCPConn, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), share)
-	defer cancel()
-	to := netip.AddrPortFrom(addr, dest.port)
-	if d.proxy.serves(dest.host, addr, dest.port) {
-		if err := d.control(ctx, "tcp", to.String(), nil); err != nil {
-			return nil, err
-		}
-		return d.proxy.connect(ctx, dest, addr)
-	}
-	// Avoid DialTCP, which binds the socket before it connects. The kernel must then find a port,
-	// among some 28,000, that is free for every destination. An unbound socket only needs a port
-	// that is free for this destination.
-	c, err := d.net.DialContext(ctx, "tcp", to.String())
-	if err != nil {
-		return nil, err
-	}
-	return c.(*net.TCPConn), nil
 }
 
 // lookupFault returns the attempt's fault for an error of addrs.

@@ -36,7 +36,8 @@
 //     The name is resolved again when the TTL of its records has expired, and after a minute at the
 //     latest.
 //   - A retry does not use a connection that was already open when the host last returned 502, 503 or
-//     504.
+//     504. If the host has several addresses, that also holds for any failure of the connection's
+//     address.
 //   - A response is never attributed to the wrong request. An idle connection is not reused if any
 //     data has arrived on it while it was idle, or if extra bytes followed its last response. A
 //     response is refused if the server sent it before receiving any byte of the request.
@@ -60,6 +61,12 @@
 //     addresses, DNS aliases, cached names, TLS sessions and connections are bounded too. No text in
 //     a Result comes from a target, except Body, Headers, Response, the names in a refused
 //     certificate, and the reason that a proxy gives for a failure (proxyverdict.go).
+//
+// # Several addresses
+//
+// A dial tries up to four addresses of a name, and IPv6 only after IPv4 has failed. Within a family,
+// the next address starts after 250 ms, beside the earlier ones (connect.go). An address that has just
+// failed is tried last (addresses.go). A name with one address takes none of these paths.
 //
 // # Idle connections
 //
@@ -147,6 +154,7 @@
 //   - One goroutine closes old idle connections, and runs from New to Close.
 //   - Each DNS lookup has one goroutine, and two more if it needs further queries. Options.Lookups
 //     bounds the lookups, and Close ends them and waits for them.
+//   - A dial to a name with several addresses has a goroutine for each connect, and waits for all.
 //   - Each HTTP/2 connection has a goroutine of net/http, which reads from the connection and ends
 //     when the connection is closed.
 //   - If writing a request takes more than 50 ms, a goroutine reads the response concurrently. If a
@@ -164,6 +172,7 @@
 //     causes.
 //   - Conns: a dial that would exceed this number first closes an idle connection, chosen by the same
 //     rule. DNS lookups and checks of the proxy do not count toward Conns.
+//   - SpareConns: while these sockets are in use, further dials try their addresses in turn.
 //   - Hosts and DNSEntries: a further destination or name evicts the least recently used entry.
 //   - Lookups: this many DNS lookups may run concurrently. Once sixteen times as many are running or
 //     waiting, further lookups fail as dns_failure, which is retried. One Request.Owner may use half

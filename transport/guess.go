@@ -10,7 +10,7 @@ import (
 // and cannot read it. If the result looks like that, a second handshake offers both protocols. If
 // the server then selects HTTP/2, the attempt's one resend takes that connection.
 func (t *Transport) sendOnGuess(c *conn, req *Request, res *Result) (f *fault, resend bool) {
-	d, dest, renew := t.dialerOf(c.dest), c.dest, c.renew
+	d, dest, renew, hasAlternative := t.dialerOf(c.dest), c.dest, c.renew, c.hasAlternative
 	first := *req
 	first.Written = nil // without the body, a status that means nothing could be final
 	if f, resend = t.sendOn(c, &first, res); !mayLackHTTP1(f, res.Status) {
@@ -38,7 +38,7 @@ func (t *Transport) sendOnGuess(c *conn, req *Request, res *Result) (f *fault, r
 	}
 	t.pool.opened(c)
 	t.resends.Add(1)
-	c.renew, *res = renew, again
+	c.renew, c.hasAlternative, *res = renew, hasAlternative, again
 	f, _ = t.sendOn(c, req, res)
 	return f, false
 }

@@ -3,6 +3,7 @@ package transport
 import (
 	"hash/maphash"
 	"sync"
+	"time"
 )
 
 // memoHosts is about the number of keys that a memo remembers at least. It holds twice as many.
@@ -54,4 +55,23 @@ func (s *memoShard[V]) getLocked(hash uint64) V {
 		return v
 	}
 	return s.older[hash]
+}
+
+// A timeMemo remembers a time for each recent key.
+type timeMemo[K comparable] struct {
+	sinceStart memo[K, time.Duration] // a time.Time has a pointer
+}
+
+var processStart = time.Now()
+
+func (m *timeMemo[K]) set(key K, t time.Time) {
+	m.sinceStart.change(key, func(time.Duration) time.Duration { return t.Sub(processStart) })
+}
+
+// get returns the time of key, or the zero time.
+func (m *timeMemo[K]) get(key K) time.Time {
+	if since := m.sinceStart.get(key); since != 0 {
+		return processStart.Add(since)
+	}
+	return time.Time{}
 }

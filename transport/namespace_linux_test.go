@@ -13,6 +13,7 @@ import (
 	"sync"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/miekg/dns"
@@ -124,6 +125,7 @@ func TestInsideNamespace(t *testing.T) {
 	t.Run("names", func(t *testing.T) { namesAreTrapped(t, trap) })
 	t.Run("rebinding", func(t *testing.T) { rebindingIsTrapped(t, trap) })
 	t.Run("redirects", func(t *testing.T) { redirectsAreTrapped(t, trap) })
+	t.Run("races", func(t *testing.T) { racesAreTrapped(t, trap) })
 	t.Run("control hook", func(t *testing.T) { controlHookBlocks(t, trap) })
 }
 
@@ -348,13 +350,42 @@ func controlHookBlocks(t *testing.T, trap *trap) {
 	tr := guarded(t, quiet)
 	deadline := time.Now().Add(patience)
 	for _, a := range forbiddenAddrs {
-		tcp, _, err := tr.dialer.connect(destination{port: trap.port}, []netip.Addr{a}, deadline)
+		tcp, err := tr.dialer.connect(destination{port: trap.port}, []netip.Addr{a}, deadline, new(Result))
 		if tcp != nil {
 			tcp.Close()
 		}
 		if err == nil || connectFault(err) != faultBlocked {
 			t.Errorf("%v: %v", a, err)
 		}
+	}
+	if got := trap.takeReached(); len(got) != 0 {
+		t.Errorf("CONNECTED to %v", got)
+	}
+}
+
+// racesAreTrapped puts each forbidden address beside allowed ones that never connect, so that a race
+// reaches every address that it is given. It does so through DNS, and then past the earlier checks.
+func racesAreTrapped(t *testing.T, trap *trap) {
+	dns := serveDNS(t)
+	for _, a := range forbiddenAddrs {
+		allowed := []string{"8.8.8.8", "8.8.4.4"}
+		if a.Is6() {
+			allowed = []string{"2606:4700::1", "2606:4700::2"}
+		}
+		dns.set("race.example.com", allowed[0], a.Unmap().String(), allowed[1])
+		synctest.Test(t, func(t *testing.T) {
+			tr := guarded(t, dns.use, quiet)
+			network := switchOff(tr, allowed...)
+			if res := do(tr, trap.at("race.example.com")); len(res.Tried) != 2 || network.starts() != "[0s 250ms]" {
+				t.Errorf("beside %v: tried %v at %s", a, res.Tried, network.starts())
+			}
+			network = switchOff(tr, allowed...)
+			order := []netip.Addr{netip.MustParseAddr(allowed[0]), a}
+			race := dialRace{dialer: tr.dialer, dest: destination{port: trap.port}, deadline: time.Now().Add(patience), order: order}
+			if err := race.run().err; err == nil || connectFault(err) != faultBlocked || network.started[1] != raceDelay {
+				t.Errorf("%v, unchecked: %v at %s", a, err, network.starts())
+			}
+		})
 	}
 	if got := trap.takeReached(); len(got) != 0 {
 		t.Errorf("CONNECTED to %v", got)

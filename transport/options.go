@@ -63,6 +63,9 @@ type Options struct {
 	// bound first closes an idle connection. It never waits or fails for the bound, so Conns must
 	// exceed the number of concurrent calls of Do. Default: no bound.
 	Conns int
+	// SpareConns is how many of Conns no call of Do can need. A dial uses them to try several addresses
+	// of a name concurrently, and otherwise tries those in turn. Default: none if Conns is set, else 64.
+	SpareConns int
 	// IdleConnDuration is how long an idle connection is kept at most. It is closed sooner if its
 	// receiver announces or shows a shorter time, or if it is left from a burst. Default 1 min.
 	IdleConnDuration time.Duration
@@ -117,11 +120,16 @@ func (o Options) withDefaults() (Options, error) {
 	if o.Logger == nil {
 		o.Logger = slog.Default()
 	}
+	spareConns := 0
+	if o.Conns == 0 {
+		spareConns = 64
+	}
 	err := cmp.Or(
 		setDefault("HostConns", &o.HostConns, 1024),
 		setDefault("Hosts", &o.Hosts, 32768),
 		setDefault("IdleConns", &o.IdleConns, defaultIdleConns(tcp.OpenFileLimit())),
 		setDefault("Conns", &o.Conns, math.MaxInt),
+		setDefault("SpareConns", &o.SpareConns, spareConns),
 		setDefault("Lookups", &o.Lookups, 256),
 		setDefault("LookupsPerSecond", &o.LookupsPerSecond, 10_000),
 		setDefault("DNSEntries", &o.DNSEntries, 131072),

@@ -64,6 +64,7 @@ type pool struct {
 
 	// sockets counts each socket from before its dial until after its close.
 	sockets atomic.Int64
+	spares  atomic.Int64 // how many of Options.SpareConns are not reserved
 
 	// evicting keeps two goroutines from evicting for the same excess. It is locked before a shard.
 	evicting sync.Mutex
@@ -79,6 +80,7 @@ func newPool(o Options) *pool {
 		connFor:    o.ConnDuration,
 		times:      newIdleTimes(o.IdleConnDuration),
 	}
+	p.spares.Store(int64(o.SpareConns))
 	for i := range p.shards {
 		p.shards[i].totals = &p.poolTotals
 		p.shards[i].stacks = newLRU[destination, *idleStack](math.MaxInt) // trim enforces maxHosts
@@ -122,6 +124,24 @@ func (p *pool) reserve() {
 
 // release ends the reservation of a socket that is closed, or was never opened.
 func (p *pool) release() { p.sockets.Add(-1) }
+
+// reserveSpare reserves n sockets that no attempt can need, or reports false if too few are left.
+func (p *pool) reserveSpare(n int64) bool {
+	if p.spares.Add(-n) < 0 {
+		p.spares.Add(n)
+		return false
+	}
+	for range n {
+		p.reserve()
+	}
+	return true
+}
+
+// releaseSpare ends a reservation of reserveSpare.
+func (p *pool) releaseSpare(n int64) {
+	p.sockets.Add(-n)
+	p.spares.Add(n)
+}
 
 // opened counts a new connection on a reserved socket. It must end in put or drop.
 func (p *pool) opened(c *conn) {

@@ -45,6 +45,9 @@ func open(t testing.TB, change ...func(*Options)) *Transport {
 		if n := tr.pool.sockets.Load(); n != 0 {
 			t.Errorf("%d sockets are reserved after Close", n)
 		}
+		if n := tr.pool.spares.Load(); n != int64(tr.options.SpareConns) {
+			t.Errorf("%d of %d sockets are spare after Close", n, tr.options.SpareConns)
+		}
 	})
 	return tr
 }

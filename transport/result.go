@@ -84,6 +84,9 @@ type Result struct {
 	Timing   Timing
 	RemoteIP netip.Addr // connected to, or tried last; never a blocked one
 
+	// Tried has the addresses that were tried, in order, if none has accepted a connection.
+	Tried []netip.Addr
+
 	// Blocked explains to the operator why the address guard refused a Restricted request.
 	Blocked *BlockedError
 

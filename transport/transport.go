@@ -65,9 +65,9 @@ func New(options Options) (*Transport, error) {
 	}
 	t.resolver = newResolver(dnsclient.New(servers...), o.Lookups, o.LookupsPerSecond, o.DNSEntries)
 	t.handshakes = newHandshaker(o)
-	t.dialer = newDialer(o, t.guard, t.resolver, t.handshakes)
-	t.restricted = newRestrictedDialer(o, t.resolver, t.handshakes)
-	t.operator = newOperatorDialer(o, t.resolver, t.handshakes)
+	t.dialer = newDialer(o, t.guard, t.resolver, t.handshakes, t.pool)
+	t.restricted = newRestrictedDialer(o, t.resolver, t.handshakes, t.pool)
+	t.operator = newOperatorDialer(o, t.resolver, t.handshakes, t.pool)
 	if o.Proxy != nil {
 		t.restricted.proxy.checks = t.dialer.proxy.checks
 		t.operator.proxy.checks = t.dialer.proxy.checks
@@ -182,7 +182,7 @@ func (t *Transport) attempt(req *Request, res *Result) *fault {
 func (t *Transport) send(dest destination, req *Request, res *Result) (f *fault, resend bool) {
 	for {
 		c := t.kept(dest, req.Owner, req.deadline(res), res)
-		if c != nil && req.Attempt > 1 && t.balancers.isSuspect(c) {
+		if c != nil && req.Attempt > 1 && (t.balancers.isSuspect(c) || t.dialerOf(dest).failures.isSuspect(c)) {
 			t.pool.drop(c, reasonFailed)
 			c = nil
 		}
@@ -216,7 +216,7 @@ func (t *Transport) sendOnNew(dest destination, req *Request, res *Result) (f *f
 }
 
 // withSocket calls dial with a reserved socket, which stays reserved if dial returns a connection.
-// A dial tries addresses and handshakes in turn, so it has one socket at a time.
+// A dial has one socket at a time, except for the spare ones that a dialRace reserves.
 func (t *Transport) withSocket(dial func() (*conn, *fault)) (*conn, *fault) {
 	if t.options.Proxy != nil { // package net may try the proxy's IPv4 and IPv6 addresses concurrently
 		t.pool.reserve()
@@ -287,6 +287,9 @@ func (t *Transport) sendOn(c *conn, req *Request, res *Result) (f *fault, resend
 		keep = false
 		return nil, true
 	}
+	if c.hasAlternative {
+		t.dialerOf(c.dest).failures.noteExchange(c, f, res)
+	}
 	switch {
 	case f == faultStale, c.socket.Withheld():
 		return faultStale, false
@@ -352,7 +355,7 @@ func (t *Transport) current(c *conn, owner uint64, deadline time.Time, res *Resu
 	now := time.Now()
 	res.Timing.DNS += now.Sub(began)
 	if err == nil {
-		c.renew = renew
+		c.renew, c.hasAlternative = renew, hasOtherOfFamily(addrs, c.remote)
 		return slices.Contains(addrs, c.remote)
 	}
 	c.renew = now.Add(halfTTL)

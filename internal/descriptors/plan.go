@@ -49,6 +49,7 @@ type Plan struct {
 	LongAttempts    int
 	TargetConns     int // all sockets to targets: one for each attempt and slow job, and more for idle connections
 	IdleTargetConns int // of TargetConns, while attempts do not need them
+	RaceConns       int // of TargetConns, for further addresses of a name; no attempt or slow job needs them
 	Lookups         int // two sockets each
 	ClusterConns    int
 }
@@ -87,6 +88,7 @@ func (d Demand) Plan(limit int) Plan {
 	// a pool that never fills gives bench saas a quarter more peak RSS than a pool of 6,000.
 	unborrowed := p.TargetConns - p.Attempts - p.LongAttempts
 	p.IdleTargetConns = min(max(2*p.TargetConns/3, unborrowed), maxIdleTargetConns)
+	p.RaceConns = unborrowed / 2 // so that unreachable receivers cannot displace every idle connection
 	return p
 }
 

@@ -11,7 +11,7 @@ func TestPlanFitsLimitAndLowersOnlyIfNeeded(t *testing.T) {
 			if p.Total() > limit || min(p.APIConns, p.SpareConns, p.Attempts, p.LongAttempts, p.IdleTargetConns, p.Lookups) < 1 || (p.ClusterConns > 0) != clustered {
 				t.Errorf("%+v, limit %d: %+v uses %d", d, limit, p, p.Total())
 			}
-			if p.TargetConns <= p.Attempts+p.LongAttempts || p.IdleTargetConns > p.TargetConns {
+			if p.TargetConns <= p.Attempts+p.LongAttempts+p.RaceConns || limit >= 1024 && p.RaceConns == 0 || p.IdleTargetConns > p.TargetConns {
 				t.Errorf("%+v, limit %d: %+v has too few sockets for targets", d, limit, p)
 			}
 			if limit > 20_000 && p.LongAttempts != d.Attempts {
