@@ -2,6 +2,7 @@ package engine
 
 import (
 	"fmt"
+	"net/netip"
 	"strings"
 	"sync"
 	"testing"
@@ -63,6 +64,10 @@ func (r *jobRoute) Do(req *transport.Request, res *transport.Result) {
 	case "timeout":
 		time.Sleep(req.Timeout)
 		res.Code, res.Detail, res.TimedOut = transport.CodeTimeout, "no response within the timeout", true
+	case "off":
+		time.Sleep(req.Timeout)
+		res.Code, res.Detail, res.TimedOut, res.Connected = transport.CodeTimeout, "no connection within the timeout", true, false
+		res.Tried = []netip.Addr{netip.IPv6Loopback()}
 	case "reset":
 		res.Code = transport.CodeConnectionReset
 	case "closed":
@@ -341,5 +346,14 @@ func TestAttemptNamesItsTimeoutAndHowToRaiseIt(t *testing.T) {
 		if got := s.delivery(message, ep).Attempts[0].Error; !strings.HasPrefix(got, named) || !strings.HasSuffix(got, "; respond before doing slow work") {
 			t.Errorf("a message's attempt has the error %q", got)
 		}
+	})
+}
+
+func TestConnectThatTimesOutAdvisesNoLongerTimeout(t *testing.T) {
+	withJobRoute(t, nil, func(t *testing.T, r *jobRoute) {
+		id := r.send(r.job("off"))
+		letPass(time.Minute)
+		must.Equal(t, "the error", r.get(id).Attempts[0].Error,
+			"timeout: no connection within the timeout of 2 s; check that the receiver's machine is running, and that no firewall drops the connection")
 	})
 }

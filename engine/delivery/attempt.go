@@ -36,6 +36,10 @@ type Attempt struct {
 	ResponseBody  []byte // failures only; without HTTPStatus, the exception of a transformation
 	BodyTruncated bool   // the response had more than ResponseBody holds
 
+	// Tried has the addresses of a host name, if none of them has accepted a connection. The last is
+	// RemoteIP. They are not in Error, which also reaches readers that may not see RemoteIP.
+	Tried []string
+
 	// HistoryTruncated is BodyTruncated for the history of a message, which keeps more of a body.
 	HistoryTruncated bool
 
@@ -87,7 +91,11 @@ func AppendAttempt(dst []byte, a *Attempt) []byte {
 	b = wire.AppendBool(b, a.BodyTruncated)
 	b = wire.AppendBytes(b, a.ResponseBody)
 	// Each release ignores the fields after those that it knows.
-	flags, hasIDs := a.flags(), !a.CallbackID.IsZero() || !a.FailureCallbackID.IsZero() || len(a.Warnings) > 0
+	warnings := a.Warnings
+	if len(a.Tried) > 1 && len(warnings) == 0 {
+		warnings = []string{triedWarning}
+	}
+	flags, hasIDs := a.flags(), !a.CallbackID.IsZero() || !a.FailureCallbackID.IsZero() || len(warnings) > 0
 	hasURL := a.URL != "" || hasIDs
 	if len(a.ResponseHeaders) > 0 || flags != 0 || hasURL {
 		b = wire.AppendBytes(b, a.ResponseHeaders)
@@ -104,11 +112,18 @@ func AppendAttempt(dst []byte, a *Attempt) []byte {
 	if hasIDs {
 		b = append(append(b, a.CallbackID[:]...), a.FailureCallbackID[:]...)
 	}
-	if len(a.Warnings) > 0 {
-		b = wire.AppendString(b, strings.Join(a.Warnings, "\n"))
+	if len(warnings) > 0 {
+		b = wire.AppendString(b, strings.Join(warnings, "\n"))
+	}
+	if len(a.Tried) > 1 {
+		b = wire.AppendString(b, strings.Join(a.Tried, " "))
 	}
 	return wire.AppendBytes(dst, b)
 }
+
+// triedWarning fills the field of warnings if that is stored only because Tried follows it. Releases
+// up to 0.7.0 show this text, where an empty field would give them an empty warning.
+const triedWarning = "several addresses were tried"
 
 // The flags of an attempt. They cannot share the byte of Timing.Reused, because earlier releases
 // refuse any value above 1 there.
@@ -120,6 +135,7 @@ const (
 	attemptRevised // Revision follows; it needs protocol.Release0_3
 	attemptWithheld
 	attemptConfidential
+	attemptTriedOne // Tried has only RemoteIP, and is not stored
 )
 
 func (a *Attempt) flags() (flags byte) {
@@ -143,6 +159,9 @@ func (a *Attempt) flags() (flags byte) {
 	}
 	if a.Confidential {
 		flags |= attemptConfidential
+	}
+	if len(a.Tried) == 1 {
+		flags |= attemptTriedOne
 	}
 	return flags
 }
@@ -182,6 +201,9 @@ func ReadAttempt(r *wire.Reader) Attempt {
 		a.Manual, a.Timing.Resumed, a.Timing.Resent = flags&attemptManual != 0, flags&attemptResumed != 0, flags&attemptResent != 0
 		a.HistoryTruncated, a.Withheld = flags&attemptHistoryTruncated != 0, flags&attemptWithheld != 0
 		a.Confidential = flags&attemptConfidential != 0
+		if flags&attemptTriedOne != 0 {
+			a.Tried = []string{a.RemoteIP}
+		}
 		if flags&attemptRevised != 0 {
 			a.Revision = in.Int(maxRevision)
 		}
@@ -194,7 +216,12 @@ func ReadAttempt(r *wire.Reader) Attempt {
 		copy(a.FailureCallbackID[:], in.Fixed(len(ID{})))
 	}
 	if len(in.Rest()) > 0 {
-		a.Warnings = strings.Split(in.String(), "\n")
+		if warnings := in.String(); warnings != triedWarning {
+			a.Warnings = strings.Split(warnings, "\n")
+		}
+	}
+	if len(in.Rest()) > 0 {
+		a.Tried = strings.Fields(in.String())
 	}
 	if in.Err() != nil || a.Number == 0 || a.Outcome < OutcomeDelivered || a.Outcome > OutcomeRejected {
 		r.Fail()

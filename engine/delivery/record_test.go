@@ -150,7 +150,7 @@ func TestAttemptKeepsItsConnectionAndIsReadByLastRelease(t *testing.T) {
 		a.Number, a.Outcome = 1, OutcomeDelivered
 		b := AppendAttempt(nil, &a)
 		r, old := wire.NewReader(b), wire.NewReader(b)
-		if got := ReadAttempt(&r); r.Err() != nil || got.Timing != a.Timing || got.Manual != a.Manual || got.URL != a.URL || !slices.Equal(got.Warnings, a.Warnings) {
+		if got := ReadAttempt(&r); r.Err() != nil || got.Timing != a.Timing || got.Manual != a.Manual || got.URL != a.URL || !slices.Equal(got.Warnings, a.Warnings) || !slices.Equal(got.Tried, a.Tried) {
 			t.Errorf("read %+v, %v; want %+v", got, r.Err(), a)
 		}
 		if n, _ := readAttemptOfLastRelease(&old); n != 1 || old.Err() != nil {
@@ -161,6 +161,9 @@ func TestAttemptKeepsItsConnectionAndIsReadByLastRelease(t *testing.T) {
 		}
 	}
 	f(Attempt{Timing: Timing{Reused: true}}, 0)
+	f(Attempt{RemoteIP: "::1", Tried: []string{"::1"}}, 3+2)
+	f(Attempt{RemoteIP: "::1", Tried: []string{"::2", "::1"}}, 47+len(triedWarning))
+	f(Attempt{RemoteIP: "::1", Tried: []string{"::2", "::1"}, Warnings: []string{"w"}}, 47+1)
 	f(Attempt{Timing: Timing{Resumed: true}}, 2)
 	f(Attempt{Timing: Timing{Resent: true}}, 2)
 	f(Attempt{URL: "u"}, 4)

@@ -103,6 +103,8 @@ func Show(to *web.Caller, readsScripts bool, a *engine.Attempt, target string) A
 	hidden := HidesResponse(readsScripts, a)
 	if hidden {
 		v.RemoteIP = nil
+	} else if len(a.Tried) > 0 {
+		v.Error = new(a.Error + " (tried " + strings.Join(a.Tried, ", ") + ")")
 	}
 	hasException := len(a.ResponseBody) > 0 && a.HTTPStatus == 0 // of a script, so it can repeat the payload
 	switch {

@@ -2,6 +2,7 @@ package messages
 
 import (
 	"net/netip"
+	"slices"
 	"strings"
 	"time"
 
@@ -134,6 +135,9 @@ func showAttempt(c *rest.Call, a *fanout.Attempt, shown content) attemptJSON {
 	target := a.URL
 	if r := a.Request; r != nil && r.URL != a.URL {
 		target, made.Confidential = r.URL, true // release 0.3.0 did not store the flag
+	}
+	if c.ByCustomer() && slices.ContainsFunc(made.Tried, isInternal) {
+		made.Tried = nil
 	}
 	record := recordJSON(attemptview.Show(&c.Caller, c.MayReadScripts(), &made, target))
 	if c.ByCustomer() && isInternal(made.RemoteIP) {

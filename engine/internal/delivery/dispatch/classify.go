@@ -29,9 +29,11 @@ func (w *attempter) classify(made *delivery.Attempt) {
 		made.Error = o.Refusals.explainProxy(rec, target, res)
 	}
 	if w.usedUpTimeout() {
-		made.Error += " of " + strings.Replace(phrase.Duration(w.request.Timeout), ".0 ", " ", 1) + "; " + w.profile.RaiseTimeout(rec)
-		if app := w.route.app; app != nil && !app.IsCustomer() {
-			made.Error += ", or have the operator raise --svix-timeout"
+		made.Error += " of " + strings.Replace(phrase.Duration(w.request.Timeout), ".0 ", " ", 1) + "; " + w.timeoutAdvice()
+	}
+	for _, addr := range res.Tried {
+		if _, isLiteral := transport.ParseLiteral(target.Host); !isLiteral { // otherwise the URL shows it
+			made.Tried = append(made.Tried, addr.String())
 		}
 	}
 	if res.RemoteIP.IsValid() {
@@ -77,6 +79,18 @@ func (w *attempter) excuseFailedTest() {
 func (w *attempter) usedUpTimeout() bool {
 	res, timeout := &w.result, w.request.Timeout
 	return res.TimedOut && (res.Connected || res.Latency >= timeout-timeout/10)
+}
+
+// timeoutAdvice says what to do after usedUpTimeout. More time rarely helps a connect.
+func (w *attempter) timeoutAdvice() string {
+	if len(w.result.Tried) > 0 {
+		return "check that the receiver's machine is running, and that no firewall drops the connection"
+	}
+	advice := w.profile.RaiseTimeout(&w.record)
+	if app := w.route.app; app != nil && !app.IsCustomer() {
+		advice += ", or have the operator raise --svix-timeout"
+	}
+	return advice
 }
 
 // verdict converts the result of an attempt into feedback about its destination.
