@@ -113,7 +113,7 @@ func TestLookupsOfOneAccountAreBounded(t *testing.T) {
 	defer cancel()
 	for _, a := range []AccountID{noisy, other} {
 		for n := range admission.LookupsPerAccount {
-			if !e.lookups.Acquire(ctx, a) {
+			if !e.lookups.Acquire(ctx, a, fmt.Sprint(n)) {
 				t.Fatalf("only %d slots of %s were released", n, a)
 			}
 		}

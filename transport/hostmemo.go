@@ -68,6 +68,12 @@ func (m *timeMemo[K]) set(key K, t time.Time) {
 	m.sinceStart.change(key, func(time.Duration) time.Duration { return t.Sub(processStart) })
 }
 
+func (m *timeMemo[K]) forget(key K) {
+	if m.sinceStart.get(key) != 0 { // an unknown key must not displace others
+		m.sinceStart.change(key, func(time.Duration) time.Duration { return 0 })
+	}
+}
+
 // get returns the time of key, or the zero time.
 func (m *timeMemo[K]) get(key K) time.Time {
 	if since := m.sinceStart.get(key); since != 0 {

@@ -132,3 +132,41 @@ func TestOneOwnerUsesHalfOfTheLookups(t *testing.T) {
 		}
 	})
 }
+
+func TestCheckDoesNotWaitForANameThatHasJustBeenSilent(t *testing.T) {
+	dns := serveDNS(t)
+	req := to(receiver(t, responding(always(reply(200, "", "Connection: close")))), "POST", "/", "{}")
+	req.Host = "silent.example.com"
+	for address, want := range map[string]Outcome{"127.0.0.1": Delivered, "::1": Rejected} {
+		dns.set(req.Host, address)
+		synctest.Test(t, func(t *testing.T) {
+			tr, isSilent := open(t, dns.use, func(o *Options) { o.EgressAllow = loopback[:1] }), true
+			hangDials(tr, func() bool { return isSilent })
+			goUnanswered := func() {
+				if err := tr.CheckHost(t.Context(), req.Host, req.Port); !timedOut(err) {
+					t.Fatalf("the name server was not silent: %v", err)
+				}
+			}
+			checkAfter := func(pause time.Duration, wantKnown bool) {
+				t.Helper()
+				time.Sleep(pause)
+				if known, err := tr.CheckKnown(req.Host, req.Port); known != wantKnown {
+					t.Errorf("known %t, %v", known, err)
+				}
+			}
+			goUnanswered()
+			for range 3 {
+				checkAfter(unansweredMemory-time.Second, true)
+			}
+			checkAfter(unansweredMemory, false)
+
+			goUnanswered()
+			isSilent = false
+			checkAfter(lookupFailedTTL, true)
+			if res := do(tr, req); res.Outcome != want {
+				t.Errorf("the name resolves to %s again: %+v", address, res)
+			}
+			checkAfter(dnsclient.MaxTTL, false)
+		})
+	}
+}

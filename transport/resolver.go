@@ -22,6 +22,9 @@ const (
 	halfTTL         = 5 * time.Second // TTL if A or AAAA failed; doubles with each further failure
 	notFoundTTL     = 5 * time.Second
 	lookupFailedTTL = time.Second
+
+	// unansweredMemory is how long a name counts as unanswered after its last lookup or check.
+	unansweredMemory = 5 * time.Minute
 )
 
 // LookupError reports that a name could not be resolved: it has no such record (NotFound),
@@ -44,6 +47,7 @@ func (e *LookupError) Unwrap() error { return e.Err }
 
 var (
 	errLookupsFull    = errors.New("too many lookups are waiting")
+	errUnanswered     = errors.New("the last lookup got no answer")
 	errResolverClosed = errors.New("resolver is closed")
 	errBadName        = errors.New("name is not a domain name")
 )
@@ -62,6 +66,8 @@ type resolver struct {
 	slots  chan struct{} // one per lookup on the wire
 	rate   *rate.Limiter // limits lookups
 	watch  *watch
+
+	unanswered timeMemo[string] // see staysUnanswered
 
 	ctx    context.Context // ends with close
 	cancel context.CancelFunc
@@ -221,6 +227,19 @@ func (r *resolver) known(name string) ([]netip.Addr, time.Time, error) {
 	return nil, time.Time{}, errNotKnown
 }
 
+// staysUnanswered reports whether the last lookup of name got no answer, so that a check should not
+// wait for another. That includes SERVFAIL, with which a resolver gives up on silent name servers.
+//
+// Each such check extends the memory, or sends that are not due yet would wait again whenever it
+// expires. Attempts still look the name up, and the first answer ends the memory.
+func (r *resolver) staysUnanswered(name string) bool {
+	if time.Since(r.unanswered.get(name)) >= unansweredMemory {
+		return false
+	}
+	r.unanswered.set(name, time.Now())
+	return true
+}
+
 func (r *resolver) startLocked(name string, owner uint64) (*lookupCall, error) {
 	if r.closed {
 		return nil, errResolverClosed
@@ -248,6 +267,12 @@ func (r *resolver) startLocked(name string, owner uint64) (*lookupCall, error) {
 func (r *resolver) run(name string, call *lookupCall) {
 	a, err := r.lookup(name, call)
 	call.result = cached{addrs: a.Addrs, err: err}
+	isUnanswered := err != nil && !errors.Is(err, dnsclient.ErrNoRecord)
+	if isUnanswered {
+		r.unanswered.set(name, time.Now())
+	} else {
+		r.unanswered.forget(name)
+	}
 	r.mu.Lock()
 	previous, _ := r.cachedLocked(name)
 	if a.Partial {
@@ -256,7 +281,7 @@ func (r *resolver) run(name string, call *lookupCall) {
 	}
 	now := time.Now()
 	call.result.renew, call.result.expires = now.Add(a.TTL-a.TTL/4), now.Add(a.TTL)
-	if err != nil && !errors.Is(err, dnsclient.ErrNoRecord) && len(previous.addrs) > 0 && now.Before(previous.expires) {
+	if isUnanswered && len(previous.addrs) > 0 && now.Before(previous.expires) {
 		call.result = previous // a failure does not end the TTL
 		call.result.renew = now.Add(a.TTL)
 	}

@@ -382,12 +382,16 @@ func (t *Transport) CheckHost(ctx context.Context, host string, port uint16) err
 }
 
 // CheckKnown is like CheckHost, but never starts a lookup. known is false if one is needed.
+// A name whose last lookup has just gone unanswered is known, with a *LookupError.
 func (t *Transport) CheckKnown(host string, port uint16) (known bool, err error) {
-	err = t.dialer.checkKnown(hostname.Normalize(host), port)
-	if err == errNotKnown {
-		return false, nil
+	name := hostname.Normalize(host)
+	switch err = t.dialer.checkKnown(name, port); {
+	case err != errNotKnown:
+		return true, t.checked(host, port, err)
+	case t.resolver.staysUnanswered(name):
+		return true, &LookupError{Name: name, Err: errUnanswered}
 	}
-	return true, t.checked(host, port, err)
+	return false, nil
 }
 
 // CheckRequest returns why the address guard would refuse req, or nil. It reads only the host, the port,

@@ -2,6 +2,7 @@ package admission
 
 import (
 	"context"
+	"strings"
 	"sync"
 
 	"github.com/harepost/harepost/engine/account"
@@ -15,7 +16,8 @@ const (
 	LookupsPerAccount = 16
 )
 
-// Lookups limits the concurrent DNS lookups for incoming sends.
+// Lookups limits the concurrent DNS lookups for incoming sends. An account's sends to one name share
+// a slot, because the transport makes only one lookup for them.
 type Lookups struct {
 	all chan struct{}
 
@@ -30,58 +32,90 @@ func NewLookups() *Lookups {
 
 type lookupShare struct {
 	slots chan struct{}
-	users int // goroutines that hold a slot or wait for one
+	names map[string]*nameLookup // that hold a slot or wait for one; guarded by Lookups.mu
 }
 
-// Acquire waits for a slot, and returns false if ctx ends first. The caller must release the slot.
-func (l *Lookups) Acquire(ctx context.Context, a account.ID) bool {
+// A nameLookup is the claim on a slot that an account's sends to one name share.
+type nameLookup struct {
+	users   int           // goroutines; guarded by Lookups.mu
+	turn    chan struct{} // holds a value while a user waits for the slot; guards hasSlot
+	hasSlot bool
+}
+
+// Acquire waits for a slot to look up name, and returns false if ctx ends first. Otherwise the caller
+// must call Release.
+func (l *Lookups) Acquire(ctx context.Context, a account.ID, name string) (ok bool) {
 	if ctx.Err() != nil {
-		return false // the select below might still pick a free slot
+		return false // a select might still pick a free slot
 	}
-	s := l.share(a)
-	select {
-	case s.slots <- struct{}{}:
-	case <-ctx.Done():
-		l.leave(a, s)
-		return false
+	s, n := l.join(a, name)
+	if take(ctx, n.turn) {
+		ok = n.hasSlot || l.takeSlot(ctx, s)
+		n.hasSlot = ok
+		<-n.turn
 	}
-	select {
-	case l.all <- struct{}{}:
-		return true
-	case <-ctx.Done():
-		<-s.slots
-		l.leave(a, s)
-		return false
+	if !ok {
+		l.Release(a, name)
 	}
+	return ok
 }
 
-// Release returns a slot obtained from Acquire.
-func (l *Lookups) Release(a account.ID) {
-	<-l.all
+// Release ends a use of name's slot. The last user frees the slot.
+func (l *Lookups) Release(a account.ID, name string) {
 	l.mu.Lock()
+	defer l.mu.Unlock()
 	s := l.accounts[a]
-	l.mu.Unlock()
-	<-s.slots
-	l.leave(a, s)
+	n := s.names[name]
+	n.users--
+	if n.users > 0 {
+		return
+	}
+	if n.hasSlot { // neither receive can block
+		<-l.all
+		<-s.slots
+	}
+	delete(s.names, name)
+	if len(s.names) == 0 {
+		delete(l.accounts, a)
+	}
 }
 
-func (l *Lookups) share(a account.ID) *lookupShare {
+// join counts a further user of name.
+func (l *Lookups) join(a account.ID, name string) (*lookupShare, *nameLookup) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	s := l.accounts[a]
 	if s == nil {
-		s = &lookupShare{slots: make(chan struct{}, LookupsPerAccount)}
+		s = &lookupShare{slots: make(chan struct{}, LookupsPerAccount), names: make(map[string]*nameLookup)}
 		l.accounts[a] = s
 	}
-	s.users++
-	return s
+	n := s.names[name]
+	if n == nil {
+		n = &nameLookup{turn: make(chan struct{}, 1)}
+		s.names[strings.Clone(name)] = n // name may alias a request that ends first
+	}
+	n.users++
+	return s, n
 }
 
-func (l *Lookups) leave(a account.ID, s *lookupShare) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	s.users--
-	if s.users == 0 {
-		delete(l.accounts, a)
+// takeSlot waits for a slot in both the account's share and the total.
+func (l *Lookups) takeSlot(ctx context.Context, s *lookupShare) bool {
+	if !take(ctx, s.slots) {
+		return false
+	}
+	if !take(ctx, l.all) {
+		<-s.slots
+		return false
+	}
+	return true
+}
+
+// take waits for space in a semaphore, and returns false if ctx ends first.
+func take(ctx context.Context, semaphore chan<- struct{}) bool {
+	select {
+	case semaphore <- struct{}{}:
+		return true
+	case <-ctx.Done():
+		return false
 	}
 }
