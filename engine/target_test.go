@@ -13,6 +13,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/miekg/dns"
 
+	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/limits/admission"
 	"github.com/harepost/harepost/test/harnesstest"
 	"github.com/harepost/harepost/transport"
@@ -178,5 +179,28 @@ func TestAttemptAtARefusedAddressNamesItForTrustedAccounts(t *testing.T) {
 	}
 	if reason := e.attempts.Refusals.Report(newAccount(t, e), &transport.BlockedError{Host: s.Target.Host}); reason != "" {
 		t.Errorf("another account reads %q", reason)
+	}
+}
+
+func TestServiceNameIsAdvisedToTrustedAccountsButNotToCustomers(t *testing.T) {
+	for _, trusted := range []bool{false, true} {
+		t.Run(fmt.Sprint("trusted ", trusted), func(t *testing.T) {
+			withJobRoute(t, nil, func(t *testing.T, r *jobRoute) {
+				s := &shop{t: t, e: r.e, opts: r.o}
+				s.addApp()
+				r.a = s.a
+				_, err := r.e.ChangeAccount(t.Context(), r.a, AccountChange{Trusted: &trusted})
+				s.check(err)
+				ep := s.addEndpoint(fanout.Endpoint{Target: targetOf(t, clinicHost+"/endpoint")})
+				send, message := r.send(r.job("unresolved")), s.create(`"unresolved"`)
+				letPass(time.Minute)
+				if got := r.get(send).Attempts[0].Error; strings.HasSuffix(got, "write it as orders.billing.svc") != trusted {
+					t.Errorf("a send has the error %q", got)
+				}
+				if got := s.delivery(message, ep).Attempts[0].Error; got != "dns_failure: " {
+					t.Errorf("a customer reads %q", got)
+				}
+			})
+		})
 	}
 }

@@ -68,6 +68,8 @@ func (r *jobRoute) Do(req *transport.Request, res *transport.Result) {
 		time.Sleep(req.Timeout)
 		res.Code, res.Detail, res.TimedOut, res.Connected = transport.CodeTimeout, "no connection within the timeout", true, false
 		res.Tried = []netip.Addr{netip.IPv6Loopback()}
+	case "unresolved":
+		res.Code, res.Connected, res.ServiceName = transport.CodeDNSFailure, false, "orders.billing.svc"
 	case "reset":
 		res.Code = transport.CodeConnectionReset
 	case "closed":

@@ -3,8 +3,13 @@ package transport
 import (
 	"errors"
 	"net/netip"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
+	"time"
+
+	"github.com/harepost/harepost/transport/internal/dnsclient"
 )
 
 // With EgressAllow, a private name is judged by its address.
@@ -73,5 +78,31 @@ func TestFollowingTheReasonAllowsTheAddress(t *testing.T) {
 		if !strings.Contains(reason, "--trust-target") || strings.Contains(reason, "--egress-allow") != needsRange || strings.Contains(reason, "--portal-egress-allow 10.0.0.0/8") {
 			t.Errorf("for a restricted request: %s", reason)
 		}
+	}
+}
+
+func TestUnresolvedShortNameInKubernetesGetsItsServiceName(t *testing.T) {
+	check := func(search, host string, restricted bool, want string) {
+		t.Helper()
+		conf := filepath.Join(t.TempDir(), "resolv.conf")
+		if err := os.WriteFile(conf, []byte("nameserver 127.0.0.1\nsearch "+search+"\n"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		tr := open(t)
+		tr.resolver.client = dnsclient.FromFiles(conf, "")
+		// resolv.conf cannot name the port of a test's name server.
+		tr.resolver.cache.Add(host, cached{err: &LookupError{NotFound: true}, expires: time.Now().Add(time.Hour)})
+		res := do(tr, &Request{Scheme: "http", Host: host, Port: 80, Method: "POST", Timeout: patience, Restricted: restricted})
+		if res.Code != CodeDNSFailure || res.ServiceName != want {
+			t.Errorf("%s with the search list %q: %s; the Service %q", host, search, res.Error(), res.ServiceName)
+		}
+	}
+	const cluster = "hooks.svc.cluster.local svc.cluster.local cluster.local"
+	check(cluster, "orders.billing", false, "orders.billing.svc")
+	check("hooks.svc.k8s.example svc.k8s.example k8s.example", "orders.billing", false, "orders.billing.svc")
+	check("corp.example", "orders.billing", false, "")
+	check(cluster, "orders.billing", true, "")
+	for _, host := range []string{"orders", "orders.svc", "orders.billing.svc", "hooks.example.com"} {
+		check(cluster, host, false, "")
 	}
 }

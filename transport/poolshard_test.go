@@ -85,8 +85,14 @@ func TestConcurrentReturnsLeaveThePoolExactlyFull(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			pt := newPoolTest(t, func(*Options) {})
 			bound(pt.p)
+			for i := range size {
+				pt.p.put(pt.used(fmt.Sprint("first", i)), pt.now)
+			}
 			pt.concurrently(func(host int, dial func(destination) *conn) {
 				pt.p.put(dial(destination{host: fmt.Sprint(host)}), pt.now)
+				if n := pt.p.idle.Load(); n < size && name == "connections" { // hosts and bytes are counted a moment sooner
+					t.Errorf("evictions have left %d connections", n)
+				}
 			})
 			pt.counts(size, size, size)
 		})

@@ -87,6 +87,9 @@ type Result struct {
 	// Tried has the addresses that were tried, in order, if none has accepted a connection.
 	Tried []netip.Addr
 
+	// ServiceName is the name to use instead, if a host that does not resolve may mean a Kubernetes Service.
+	ServiceName string
+
 	// Blocked explains to the operator why the address guard refused a Restricted request.
 	Blocked *BlockedError
 

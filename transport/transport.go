@@ -126,6 +126,9 @@ func (t *Transport) Do(req *Request, res *Result) {
 	res.TimedOut = f.isRequestTimeout()
 	res.Local = f.isLocal() || res.Outage != ""
 	res.Postponed = res.Outage != "" || f == faultNoCPU && !res.Connected && !res.Timing.Resent
+	if f.code == CodeDNSFailure && !req.Restricted {
+		res.ServiceName = t.resolver.client.ServiceName(hostname.Normalize(req.Host))
+	}
 	if f.code == CodeAddressBlocked {
 		t.noteBlocked(req, res)
 	}

@@ -28,6 +28,9 @@ func (w *attempter) classify(made *delivery.Attempt) {
 	if res.ProxyDetail != "" {
 		made.Error = o.Refusals.explainProxy(rec, target, res)
 	}
+	if res.ServiceName != "" && !w.script.moved { // a script's host may be confidential
+		made.Error = o.Refusals.explainService(rec, res, w.route.app != nil && w.route.app.IsCustomer())
+	}
 	if w.usedUpTimeout() {
 		made.Error += " of " + strings.Replace(phrase.Duration(w.request.Timeout), ".0 ", " ", 1) + "; " + w.timeoutAdvice()
 	}

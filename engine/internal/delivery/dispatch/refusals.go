@@ -111,3 +111,17 @@ func (r *Refusals) explainProxy(rec *delivery.Record, t *delivery.Target, res *t
 	}
 	return string(res.Code) + ": " + res.ProxyDetail
 }
+
+// explainService is explain for an attempt with a ServiceName. A customer can do nothing with that
+// name, so for a customer's endpoint only the log has it.
+func (r *Refusals) explainService(rec *delivery.Record, res *transport.Result, ofCustomer bool) string {
+	a, advice := account.ID(rec.Account), "if the host is a Kubernetes Service, write it as "+res.ServiceName
+	switch {
+	case !r.Trusted(a):
+	case !ofCustomer:
+		return res.Error() + "; " + advice
+	case r.due(a, refusedHost{name: res.ServiceName, restricted: true}, r.Core.Now()):
+		r.Core.Logger.Info("an endpoint's host does not resolve as a public name", "account", a, "advice", advice)
+	}
+	return res.Error()
+}
