@@ -72,7 +72,7 @@ func applyAll(t testing.TB, s *State, rng *rand.Rand, entries []Entry, limit int
 		for i, e := range entries[:n] {
 			batch[i] = Entry{Index: e.Index, Command: e.Command}
 		}
-		if len(entries)%2 == 0 { // only Apply prefetches rows, so cover both ways
+		if len(entries)%2 == 0 {
 			applyLive(t, s, batch)
 		} else if err := s.Apply(batch, nil); err != nil {
 			t.Fatal(err)

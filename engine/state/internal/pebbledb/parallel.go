@@ -77,13 +77,15 @@ func (db *DB) FirstOfEachGroup(bounds [][]byte, prefixBytes int, fn func(key []b
 	return errors.Join(err, snapshot.Close())
 }
 
-// keysPerPart is how many keys GetAll reads with one iterator.
-const keysPerPart = 512
+// GetAll gives each CPU an equal part of the keys, within these bounds. A part has its own iterator,
+// whose first seek costs more than the following ones.
+const minKeysPerPart, maxKeysPerPart = 32, 512
 
 // GetAll returns copies of the values of those wanted keys that exist. It sorts wanted, so that keys
 // in the same block share one read of it, and reads on all CPUs.
 func (db *DB) GetAll(wanted [][]byte) (map[string][]byte, error) {
 	slices.SortFunc(wanted, bytes.Compare)
+	keysPerPart := min(max(len(wanted)/runtime.GOMAXPROCS(0)+1, minKeysPerPart), maxKeysPerPart)
 	parts := slices.Collect(slices.Chunk(wanted, keysPerPart))
 	found := make(map[string][]byte, len(wanted))
 	read := func(part int) ([][]byte, error) { return db.getSorted(parts[part]) }
@@ -103,7 +105,10 @@ func (db *DB) GetAll(wanted [][]byte) (map[string][]byte, error) {
 
 // getSorted returns a copy of each key's value, or nil for a missing key.
 func (db *DB) getSorted(wanted [][]byte) ([][]byte, error) {
-	it, err := db.NewIter(nil)
+	for _, key := range wanted {
+		db.drainFor(key)
+	}
+	it, err := db.pebble.NewIter(nil)
 	if err != nil {
 		return nil, err
 	}

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -69,14 +70,14 @@ func TestGetAllReturnsExactlyTheExistingKeys(t *testing.T) {
 	db := openSmall(t, Options{FS: vfs.NewMem()})
 	want := map[string][]byte{}
 	var wanted [][]byte
-	for i := range 3 * keysPerPart {
+	for i := range 3 * maxKeysPerPart {
 		key := fmt.Append(nil, "k", i) // some keys are prefixes of others
 		wanted = append(wanted, key, key)
 		if i%3 != 0 {
 			want[string(key)] = bytes.Repeat(key, i%4) // some values are empty
 			must(t, db.pebble.Set(key, want[string(key)], pebble.NoSync))
 		}
-		if i == keysPerPart {
+		if i == maxKeysPerPart {
 			must(t, db.Flush())
 		}
 	}
@@ -107,4 +108,17 @@ func TestParallelReadsReportDiskErrors(t *testing.T) {
 	if _, err := db.GetAll(bytes.Fields([]byte("qb1 z"))); !errors.Is(err, errorfs.ErrInjected) {
 		t.Errorf("GetAll returned %v, want the disk's error", err)
 	}
+}
+
+func TestGetAllDrainsTheBufferOnlyForItsKeys(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		db := openSmall(t, Options{FS: vfs.NewMem()})
+		must(t, set(db, "I buffered", []byte("value")))
+		if found, err := db.GetAll([][]byte{[]byte("other")}); err != nil || len(found) != 0 || db.buffer.nonEmpty.Load() == 0 {
+			t.Errorf("another key has drained the buffer, or was found: %q, %v", found, err)
+		}
+		if found, err := db.GetAll([][]byte{[]byte("I buffered")}); string(found["I buffered"]) != "value" {
+			t.Errorf("found %q, %v", found, err)
+		}
+	})
 }
