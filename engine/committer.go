@@ -138,7 +138,7 @@ func (c *committer) apply(b *commit) error {
 	}
 	st := c.engine.state()
 	for done := 0; done < len(b.entries); {
-		staged, err := st.Stage(b.entries[done:])
+		staged, err := st.Stage(nextPart(b.entries[done:]))
 		if err != nil {
 			return err
 		}
@@ -172,6 +172,20 @@ func (c *committer) apply(b *commit) error {
 		}
 	}
 	return c.boundLog()
+}
+
+// maxPartEntries bounds the entries of one Pebble batch. A backlog commits thousands of attempts
+// together. That is too much for the state's write buffer, so the applier would do the buffer's work.
+const maxPartEntries = 512
+
+// nextPart returns about maxPartEntries of the first entries. It keeps those of one index together,
+// because a batch stores its last index as applied.
+func nextPart(entries []state.Entry) []state.Entry {
+	n := min(len(entries), maxPartEntries)
+	for n < len(entries) && entries[n].Index == entries[n-1].Index {
+		n++
+	}
+	return entries[:n]
 }
 
 // skipApplied removes the entries that the state already holds. A replicated log delivers them
