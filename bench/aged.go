@@ -94,7 +94,8 @@ func (a *AgedStore) startOnCopy(ctx context.Context, o Options, name, dir string
 	return engine, nil
 }
 
-// startIdle starts an engine on existing data, and waits until its background work has ended.
+// startIdle starts an engine on existing data, and waits until its background work has ended. That
+// includes building the filter for duplicates, which keeps half a CPU busy from the start.
 func startIdle(ctx context.Context, o Options, name, dir string) (*system.System, error) {
 	engine, err := system.StartEngine(ctx, name, o.Config(), 0, dir)
 	if err != nil {

@@ -50,6 +50,7 @@ func (b *build) note(c *change) {
 //
 // A range that cannot be read stays uncovered. The lookups that then read it report the error.
 func (f *Filter) Run(stop <-chan struct{}) {
+	f.useStoredSpaces()
 	var retry <-chan time.Time
 	for {
 		began, idle := time.Now(), false
@@ -77,6 +78,21 @@ func (f *Filter) Run(stop <-chan struct{}) {
 			f.retryFailed()
 		case <-stop:
 			return
+		}
+	}
+}
+
+// useStoredSpaces has the spaces built that have keys, so that the first requests after a start find
+// their pages. A space that cannot be read waits for its first use.
+func (f *Filter) useStoredSpaces() {
+	for _, s := range f.spaces {
+		it, err := f.db.NewIter(&pebble.IterOptions{LowerBound: []byte{s.Letter}, UpperBound: []byte{s.Letter + 1}})
+		if err != nil {
+			continue
+		}
+		hasKeys := it.Last() // the first keys may have expired, and left many tombstones
+		if it.Close() == nil && hasKeys {
+			f.use(s)
 		}
 	}
 }

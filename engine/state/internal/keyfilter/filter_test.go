@@ -309,6 +309,21 @@ func (r *failingSource) NewIter(o *pebble.IterOptions) (*pebble.Iterator, error)
 	return r.Source.NewIter(o)
 }
 
+func TestRunBuildsTheStoredSpacesBeforeTheFirstLookup(t *testing.T) {
+	f := newFixture(t, 1, 1<<20)
+	f.add(late, 1, 1000)
+	synctest.Test(t, func(t *testing.T) {
+		f.restart(1 << 20)
+		stop := make(chan struct{})
+		defer close(stop)
+		go f.Run(stop)
+		synctest.Wait()
+		if !f.byLetter[late].covered || f.byLetter[early].covered {
+			t.Errorf("the space with keys is covered: %t; the empty one: %t", f.byLetter[late].covered, f.byLetter[early].covered)
+		}
+	})
+}
+
 func TestRunTriesUnreadableRangeAgainLater(t *testing.T) {
 	r := &failingSource{Source: openDB(t, vfs.NewMem(), "state", 1<<20)}
 	r.broken.Store(true)
@@ -316,6 +331,8 @@ func TestRunTriesUnreadableRangeAgainLater(t *testing.T) {
 		f, stop := New(r, 1<<20, Space{late, 1}), make(chan struct{})
 		defer close(stop)
 		go f.Run(stop)
+		synctest.Wait()
+		r.opened.Store(0) // it has looked for stored keys
 		key := periodStart(late, 1)
 		f.Check(key)
 		time.Sleep(retryInterval - time.Second)

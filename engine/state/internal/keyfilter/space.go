@@ -18,7 +18,7 @@ type Space struct {
 // A space is the filter of one key space. Filter.mu guards it.
 type space struct {
 	Space
-	used atomic.Bool // a key was written or looked up; until then no page is built
+	used atomic.Bool // a key is stored, or was written or looked up; until then no page is built
 
 	pages   []page // in key order; each ends where the next begins
 	covered bool   // every page has a bloom
