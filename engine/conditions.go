@@ -28,6 +28,7 @@ func (e *Engine) newBoard() *condition.Board {
 	// Destinations, queues and schedules.
 	b.Register("accounts", condition.Accounts, e.accounts.ReportSuspended)
 	b.Register("destinations", condition.Accounts, e.ofDestinations.Report)
+	b.Register("concurrent attempts", condition.Accounts, e.ofDestinations.ReportServerBehind)
 	b.Register("waiting retries", condition.Accounts, e.ofDestinations.ReportRetries)
 	b.Register("late deliveries", condition.Apps, e.ofDestinations.ReportLate)
 	b.Register("dead letters", condition.Accounts, e.deadLetters.Report)

@@ -3,6 +3,7 @@ package engine
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"log/slog"
 	"math"
 	"time"
@@ -61,6 +62,10 @@ type Options struct {
 	// MaxInFlight bounds the concurrent attempts. Each costs a goroutine and its buffers, about 20
 	// KiB. Default 4096.
 	MaxInFlight int
+
+	// AdviseInFlight is for the harepost program. It words the step that raises MaxInFlight to a value,
+	// and reports whether the limit of open files has set the present one. Other programs leave it nil.
+	AdviseInFlight func(value int) (advice string, lacksFiles bool)
 
 	// MaxLongInFlight bounds the further attempts of sends that take more than 30 s. Default
 	// MaxInFlight.
@@ -244,6 +249,9 @@ func (o *Options) withDefaults() {
 	o.FanOut.withDefaults()
 	o.FanOut.BudgetBytes = cmp.Or(o.FanOut.BudgetBytes, budget.DefaultBytes(o.MaxDataBytes))
 	o.MaxInFlight = cmp.Or(o.MaxInFlight, 4096)
+	if o.AdviseInFlight == nil {
+		o.AdviseInFlight = func(value int) (string, bool) { return fmt.Sprint("set the engine's MaxInFlight to ", value), false }
+	}
 	o.MaxLongInFlight = cmp.Or(o.MaxLongInFlight, o.MaxInFlight)
 	o.MaxPayloadBytesInFlight = cmp.Or(o.MaxPayloadBytesInFlight, 256<<20)
 	o.LaneConcurrency = cmp.Or(o.LaneConcurrency, 160)
@@ -266,6 +274,9 @@ func (o *Options) withDefaults() {
 // fitSizes sets the default sizes of the log and the memtables. They leave most of MaxDataBytes, or
 // of a disk below 4 GiB, for deliveries, and most of a memory budget below 1 GiB. It returns the
 // number of bytes to keep free on the disk. dir must exist.
+//
+// In-memory deliveries get 1/32 of the memory. A delivery that leaves memory during its attempt
+// costs the applier several times as much.
 func (o *Options) fitSizes(dir string) (reserve int64) {
 	// Smaller memtables cost writes: with payloads of 300 bytes, 8 MiB wrote 3.0 to 5.2 bytes
 	// for each byte of payload, and 32 MiB wrote 2.6 to 2.8 (bench throughput --connections 64).
@@ -274,6 +285,8 @@ func (o *Options) fitSizes(dir string) (reserve int64) {
 	if total := cmp.Or(o.Memory, memory.Unlimited).TotalBytes(); total > 0 && total < 1<<30 {
 		memTable = max(total/32, 2<<20)
 		inMemory, o.State.CacheBytes = memTable, cmp.Or(o.State.CacheBytes, 2*memTable)
+	} else if o.Memory != nil { // another program's memory is not the engine's to use
+		inMemory = max(memory.SizingBytes(o.Memory)/32, inMemory)
 	}
 	if o.MaxDataBytes > 0 {
 		capacity = o.MaxDataBytes
@@ -292,5 +305,8 @@ func (o *Options) fitSizes(dir string) (reserve int64) {
 	// In-memory deliveries pin log entries, and must not pin more than LogBytes.
 	o.State.YoungLogBytes = cmp.Or(o.State.YoungLogBytes, min(o.LogBytes/2, 128<<20))
 	o.State.YoungBytes = cmp.Or(o.State.YoungBytes, min(o.LogBytes/4, inMemory))
+	if inMemory = min(inMemory, o.State.YoungBytes); inMemory > 32<<20 { // the state's default allows 65,536 for 32 MiB
+		o.State.YoungDeliveries = cmp.Or(o.State.YoungDeliveries, int(inMemory/512))
+	}
 	return reserve
 }

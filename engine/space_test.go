@@ -191,6 +191,33 @@ func TestSizesFollowASmallDisk(t *testing.T) {
 	sizes(7<<20, 0, 1<<20, 7<<20/4, 7<<20/10, 256<<10)
 }
 
+// A statedBudget is a memory budget that only has its size.
+type statedBudget struct {
+	MemoryBudget
+	bytes int64
+}
+
+func (b statedBudget) TotalBytes() int64 { return b.bytes }
+
+func TestInMemoryDeliveriesFollowTheMemoryUpToTheLogsCaps(t *testing.T) {
+	t.Parallel()
+	check := func(budget MemoryBudget, maxDataBytes, wantBytes int64, wantDeliveries int) {
+		t.Helper()
+		o := Options{FS: &disk{FS: vfs.NewMem(), total: 1 << 40}, Memory: budget, MaxDataBytes: maxDataBytes}
+		o.fitSizes("data")
+		if s := o.State; s.YoungBytes != wantBytes || s.YoungDeliveries != wantDeliveries || s.YoungLogBytes > 128<<20 {
+			t.Errorf("budget %v, limit %d: %+v", budget, maxDataBytes, s)
+		}
+	}
+	const stateDefault = 0
+	check(nil, 0, 32<<20, stateDefault)
+	check(statedBudget{bytes: 512 << 20}, 0, 16<<20, stateDefault)
+	check(statedBudget{bytes: 1 << 30}, 0, 32<<20, stateDefault)
+	check(statedBudget{bytes: 2 << 30}, 0, 64<<20, 1<<17)
+	check(statedBudget{bytes: 64 << 30}, 0, 128<<20, 1<<18)
+	check(statedBudget{bytes: 64 << 30}, 256<<20, 16<<20, stateDefault)
+}
+
 func TestReserveGrowsWithTheBacklog(t *testing.T) {
 	t.Parallel()
 	d := &disk{FS: vfs.NewMem(), total: 64 << 20}

@@ -80,6 +80,7 @@ func (g *registry) countActive(l *lane) {
 func (v *LaneView) addUnpaced(o *LaneView) {
 	if o.Waits && (!v.Waits || o.OldestDue < v.OldestDue) {
 		v.Waits, v.OldestDue, v.Reason, v.HeldBy, v.HasQuota, v.Crowding = true, o.OldestDue, o.Reason, o.HeldBy, o.HasQuota, o.Crowding
+		v.LacksSlots = o.LacksSlots
 	}
 	if o.Successes+o.Failures > v.Successes+v.Failures {
 		v.P50, v.P99, v.Slow = o.P50, o.P99, o.Slow

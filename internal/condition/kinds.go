@@ -101,6 +101,8 @@ var (
 
 // The conditions of the whole server.
 var (
+	ServerBehind = declare(Kind{"server_behind", Warning, AllAccounts, false, "server", "Server falls behind",
+		"The operator can give the server more capacity; `harepost status` with the admin token says how."})
 	NodeUnreachable = declare(Kind{"node_unreachable", Error, OperatorOnly, false, "cluster", "Node unreachable",
 		"Start the node, or replace it with a new one."})
 	NodeLinkBroken = declare(Kind{"node_link_broken", Warning, OperatorOnly, false, "cluster", "Nodes cannot connect",

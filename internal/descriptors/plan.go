@@ -36,8 +36,30 @@ type Demand struct {
 	Clustered bool
 }
 
-// Default is the demand of a server with default flags.
+// Default is the demand of a small server with default flags; see AttemptsFor.
 var Default = Demand{APIConns: 4096, Attempts: 4096}
+
+// AttemptsFor returns the concurrent attempts that a machine gets by default, if it has the open files.
+func AttemptsFor(cpus int, memoryBytes int64) int {
+	const (
+		attemptsPerCPU = 2048     // 6,800 deliveries a second to receivers that take 300 ms
+		attemptBytes   = 32 << 10 // a goroutine, a connection and a small body
+	)
+	return max(int(min(int64(cpus)*attemptsPerCPU, memoryBytes/8/attemptBytes)), Default.Attempts)
+}
+
+// RaisedTo returns d with more attempts, up to the given number, as far as they fit into limit without
+// lowering the API's connections, the slow jobs or the idle connections.
+func (d Demand) RaisedTo(attempts, limit int) Demand {
+	before := d.Plan(limit)
+	d.Attempts += sort.Search(max(attempts-d.Attempts, 0), func(more int) bool {
+		raised := d
+		raised.Attempts += more + 1
+		p := raised.Plan(limit)
+		return p.Attempts < raised.Attempts || p.APIConns < before.APIConns || p.LongAttempts < before.LongAttempts || p.IdleTargetConns < before.IdleTargetConns
+	})
+	return d
+}
 
 // A Plan divides the open file limit among its users. The process exits if storage cannot
 // open a file, so storage gets its share first and sockets share the rest.

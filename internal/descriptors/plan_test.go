@@ -37,3 +37,28 @@ func TestIdleConnectionsBorrowFromAttempts(t *testing.T) {
 		}
 	}
 }
+
+func TestDefaultAttemptsFollowTheMachine(t *testing.T) {
+	for _, tc := range []struct{ cpus, memoryGiB, files, want int }{
+		{1, 64, 65536, 4096},
+		{4, 64, 65536, 8192},
+		{16, 8, 65536, 32768},
+		{16, 2, 65536, 8192},
+		{16, 1, 65536, 4096},
+		{16, 0, 65536, 4096}, // the memory is unknown
+		{16, 64, 20_000, 6024},
+		{16, 64, 12_000, 4096},
+		{16, 64, 1024, 4096}, // which the plan lowers, with a warning
+		{32, 64, 65536, 47802},
+		{32, 64, 1 << 20, 65536},
+	} {
+		d := Default.RaisedTo(AttemptsFor(tc.cpus, int64(tc.memoryGiB)<<30), tc.files)
+		before, p := Default.Plan(tc.files), d.Plan(tc.files)
+		if d.Attempts != tc.want || p.Total() > tc.files {
+			t.Errorf("%+v: %d attempts, and %d files in all", tc, d.Attempts, p.Total())
+		}
+		if p.APIConns < before.APIConns || p.LongAttempts < before.LongAttempts || p.IdleTargetConns < before.IdleTargetConns || p.Lookups < before.Lookups {
+			t.Errorf("%+v: %+v has less than %+v", tc, p, before)
+		}
+	}
+}

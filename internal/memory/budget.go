@@ -14,6 +14,8 @@ import (
 	"runtime/metrics"
 	"sync"
 	"sync/atomic"
+
+	"github.com/prometheus/procfs"
 )
 
 // Options configure a Budget.
@@ -78,6 +80,28 @@ type Source interface {
 	ScriptBytes() int64
 	// Reserve takes memory for a child that is about to start, until release is called.
 	Reserve(bytes int64) (release func())
+}
+
+// SizingBytes returns the memory that default sizes follow: the budget of s, or else the machine's
+// memory. It returns 0 if neither is known.
+func SizingBytes(s Source) int64 {
+	if total := s.TotalBytes(); total > 0 {
+		return total
+	}
+	return MachineBytes()
+}
+
+// MachineBytes returns the memory of a Linux machine, and otherwise 0.
+func MachineBytes() int64 {
+	proc, err := procfs.NewDefaultFS()
+	if err != nil {
+		return 0
+	}
+	info, err := proc.Meminfo()
+	if err != nil || info.MemTotalBytes == nil {
+		return 0
+	}
+	return int64(*info.MemTotalBytes)
 }
 
 // Unlimited is the Source without a bound.

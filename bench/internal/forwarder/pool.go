@@ -7,6 +7,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
+	"runtime"
 	"slices"
 	"strconv"
 	"sync"
@@ -15,6 +16,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"github.com/harepost/harepost/internal/descriptors"
+	"github.com/harepost/harepost/internal/memory"
 	"github.com/harepost/harepost/internal/tcp"
 )
 
@@ -34,7 +36,8 @@ const dialsPerCPU = 16
 // many idle connections it keeps, under this process's limit of open files.
 func ServerLimits() (attempts, idleConns int) {
 	files, _ := descriptors.Limit()
-	plan := descriptors.Default.Plan(files)
+	wanted := descriptors.AttemptsFor(runtime.GOMAXPROCS(0), memory.MachineBytes())
+	plan := descriptors.Default.RaisedTo(wanted, files).Plan(files)
 	return plan.Attempts, plan.IdleTargetConns
 }
 

@@ -6,10 +6,9 @@ import (
 	"runtime"
 	"strings"
 
-	"github.com/prometheus/procfs"
-
 	"github.com/harepost/harepost/bench/internal/schedpolicy"
 	"github.com/harepost/harepost/bench/report"
+	"github.com/harepost/harepost/internal/memory"
 )
 
 // DescribeMachine describes this machine. Fields that it cannot determine stay empty.
@@ -23,11 +22,7 @@ func DescribeMachine(dir string) report.Machine {
 			}
 		}
 	}
-	if proc, err := procfs.NewDefaultFS(); err == nil {
-		if info, err := proc.Meminfo(); err == nil && info.MemTotalBytes != nil {
-			m.MemoryBytes = *info.MemTotalBytes
-		}
-	}
+	m.MemoryBytes = uint64(memory.MachineBytes())
 	if release, err := os.ReadFile("/proc/sys/kernel/osrelease"); err == nil {
 		m.Kernel = "Linux " + string(bytes.TrimSpace(release))
 	}

@@ -20,6 +20,7 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/flagvalue"
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/engine/seal"
+	"github.com/harepost/harepost/internal/descriptors"
 	"github.com/harepost/harepost/internal/osfile"
 	"github.com/harepost/harepost/internal/publicurl"
 	"github.com/harepost/harepost/transport"
@@ -55,6 +56,10 @@ type Config struct {
 	fanOut      engine.FanOutOptions
 	portalAllow []netip.Prefix
 	backups     backups.Options // without a target if they are off
+
+	// Set by fitDescriptors.
+	fileLimit  int
+	fullDemand descriptors.Demand // what the server would use without that limit
 }
 
 // Load validates the flags and reads the files that they name. The server will log to logs.

@@ -1,7 +1,9 @@
 package server
 
 import (
+	"fmt"
 	"log/slog"
+	"strconv"
 
 	"github.com/harepost/harepost/internal/descriptors"
 )
@@ -10,14 +12,15 @@ func (c *Config) descriptorDemand() descriptors.Demand {
 	return descriptors.Demand{APIConns: c.MaxConnections, Attempts: c.MaxInFlight, Clustered: c.clustered()}
 }
 
-// fitDescriptors lowers the concurrency flags to fit the open file limit, and logs the change. If
-// the limit is unknown it returns the zero plan, which selects all defaults.
-func (c *Config) fitDescriptors(log *slog.Logger) descriptors.Plan {
-	limit, known := descriptors.Limit()
-	if !known {
-		return descriptors.Plan{}
-	}
+// fitDescriptors fits the concurrency flags to a limit of open files, and logs if that lowers them.
+// Unless the operator has set --max-in-flight, it first raises that flag toward machineAttempts.
+func (c *Config) fitDescriptors(limit, machineAttempts int, log *slog.Logger) descriptors.Plan {
 	demand := c.descriptorDemand()
+	c.fullDemand, c.fileLimit = demand, limit
+	if !c.isSet("max-in-flight") {
+		c.fullDemand.Attempts = machineAttempts
+		demand = demand.RaisedTo(machineAttempts, limit)
+	}
 	d := demand.Plan(limit)
 	if d.APIConns < c.MaxConnections || d.Attempts < c.MaxInFlight {
 		log.Warn("the limit of open files is below what --max-connections and --max-in-flight need, so they are lowered: raise it (ulimit -n, LimitNOFILE=)",
@@ -30,4 +33,21 @@ func (c *Config) fitDescriptors(log *slog.Logger) descriptors.Plan {
 	c.MaxConnections, c.MaxInFlight = d.APIConns, d.Attempts
 	c.LaneConcurrency = min(c.LaneConcurrency, d.Attempts)
 	return d
+}
+
+// adviseInFlight implements engine.Options.AdviseInFlight.
+func (c *Config) adviseInFlight(value int) (advice string, lacksFiles bool) {
+	demand := c.fullDemand
+	lacksFiles = c.MaxInFlight < demand.Attempts
+	advice = c.adviseSetting("max-in-flight", strconv.Itoa(value))
+	if value <= demand.Attempts { // only the open files have prevented that value
+		advice = "restart the server"
+	}
+	demand.Attempts = value
+	if lacksFiles || c.fileLimit > 0 && demand.Need() > c.fileLimit {
+		// Need leaves little for slow jobs and idle connections. The manual advises at least 20,000.
+		files := max(demand.Need()+2*value, 20_000)
+		advice = fmt.Sprintf("raise the limit of open files (ulimit -n, LimitNOFILE=) to %d, then %s", files, advice)
+	}
+	return advice, lacksFiles
 }

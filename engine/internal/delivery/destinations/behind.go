@@ -95,13 +95,19 @@ func lagOf(v *scheduler.LaneView, now time.Time) time.Duration {
 }
 
 // waitsForLimit reports whether a lane is healthy, and a higher limit would start more attempts.
-// cpuWait is how long goroutines wait for a processor. A server that is short of CPU fills every
-// limit, and most of an attempt's duration is then that wait.
 func waitsForLimit(v *scheduler.LaneView, cpuWait time.Duration) bool {
-	c := v.Crowding
-	isHealthy := v.Successes > 0 && v.Successes >= 9*v.Failures && cpuWait <= v.P50/10
-	return c.Limit > 0 && c.Limit < lane.MaxParallelism && c.Spare > c.Limit/10 && (isHealthy || isFullOfJobs(v))
+	isHealthy := v.Successes > 0 && v.Successes >= 9*v.Failures && !isShortOfCPU(v, cpuWait)
+	return isAtOwnLimit(v) && v.Crowding.Limit < lane.MaxParallelism && (isHealthy || isFullOfJobs(v))
 }
+
+// isAtOwnLimit reports whether a lane's own limit on concurrent attempts delays it, and not the server's.
+func isAtOwnLimit(v *scheduler.LaneView) bool {
+	return v.Crowding.Limit > 0 && v.Crowding.Spare > v.Crowding.Limit/10
+}
+
+// isShortOfCPU reports whether much of the duration of a lane's attempts is the wait for a processor.
+// cpuWait is how long goroutines wait for one. A server that is short of CPU fills every limit.
+func isShortOfCPU(v *scheduler.LaneView, cpuWait time.Duration) bool { return cpuWait > v.P50/10 }
 
 // isFullOfJobs reports whether long jobs hold nearly all of a lane's slots. Until they end, its
 // results and latencies describe only the other attempts.

@@ -31,6 +31,8 @@ type laneScan struct {
 	behind           map[scheduler.LaneKey]*Behind
 	behindConfigured int // how many of them have their own parallelism
 
+	server serverTrend
+
 	late []scheduler.LaneKey // lanes with a delivery that has been due for throttledAfter
 
 	stored []scheduler.LaneKey // lanes with deliveries on disk, whose last attempt in this term has not failed
@@ -58,6 +60,7 @@ func (s *Service) UpdateMetrics() {
 			w.paused++
 		}
 	})
+	starved := starvedLanes{cpuWait: cpuWait}
 	s.inspect().EachLane(func(v *scheduler.LaneView) {
 		w.count(v)
 		l := topLane{key: v.Key, pending: s.pending(schedbridge.StateLane(v.Key), v), inFlight: v.InFlight}
@@ -71,6 +74,9 @@ func (s *Service) UpdateMetrics() {
 				w.dispatchLag = max(w.dispatchLag, schedbridge.WallTime(now).Sub(schedbridge.WallTime(v.OldestDue)))
 			}
 		}
+		if waitsForSlots(v) {
+			starved.add(v, int64(v.Young)+b.Pending, at)
+		}
 		if lagOf(v, at) > throttledAfter {
 			w.late = append(w.late, v.Key)
 		}
@@ -83,7 +89,7 @@ func (s *Service) UpdateMetrics() {
 			}
 		}
 	})
-	s.watches = watches
+	s.watches, w.server = watches, s.server.observe(starved, at)
 	for key, watched := range watches {
 		if watched.behind != nil {
 			w.addBehind(key, *watched.behind, s.NameOf(schedbridge.StateLane(key)))
@@ -109,9 +115,12 @@ func (w *laneScan) addBehind(key scheduler.LaneKey, b Behind, name lane.Name) {
 // A dead or rate-limited lane also waits for its turn at times, but the age of its
 // backlog says nothing about the server.
 func waitsForServer(v *scheduler.LaneView) bool {
-	dead := v.Breaker != scheduler.Closed || v.FailingSince != 0 && v.Successes == 0
 	limited := v.Limits.Rate != 0 || v.HasQuota || v.Pace != 0
-	return v.Reason == scheduler.Turn && !dead && !limited
+	return v.Reason == scheduler.Turn && !isDead(v) && !limited
+}
+
+func isDead(v *scheduler.LaneView) bool {
+	return v.Breaker != scheduler.Closed || v.FailingSince != 0 && v.Successes == 0
 }
 
 func (w *laneScan) count(v *scheduler.LaneView) {

@@ -31,6 +31,7 @@ type Service struct {
 	watches   map[scheduler.LaneKey]*watch // each has had an attempt in flight lately, which bounds them
 	cpuWait   func() time.Duration         // since its last call
 	behindLog behindLog
+	server    serverWatch
 }
 
 // New returns a Service. inspect returns the current term's scheduler, and maxSettings bounds the

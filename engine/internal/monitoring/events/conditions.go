@@ -74,9 +74,9 @@ func isFailure(kind string) bool {
 	return kind == condition.DestinationFailing.Name || kind == condition.EndpointFailing.Name
 }
 
-// isLate reports whether a kind can follow from the scan for late work.
+// isLate reports whether a kind can follow from watching a backlog, which a new leader begins again.
 func isLate(kind string) bool {
-	return kind == condition.DeliveriesOverdue.Name || kind == condition.ManyEndpointsFailing.Name
+	return kind == condition.DeliveriesOverdue.Name || kind == condition.ManyEndpointsFailing.Name || kind == condition.ServerBehind.Name
 }
 
 // isPrompt reports whether a condition of a node has events without delay. Their sources do not flap.
