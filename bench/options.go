@@ -1,9 +1,11 @@
 package bench
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/url"
 	"os"
 	"slices"
@@ -202,8 +204,12 @@ func (o *Options) checkAgainst() error {
 // For returns the options with which a system is started. They differ from o only for the other
 // build, and for a server on another machine.
 func (o Options) For(name string) Options {
-	if name == report.Server {
-		SetDefault(&o.ReceiverListen, o.routeAddress)
+	if name != report.Server {
+		o.routeAddress, o.ReceiverURL = "", ""
+	}
+	SetDefault(&o.ReceiverListen, o.routeAddress)
+	if o.ReceiverURL == "" { // otherwise a proxy connects, from anywhere
+		o.ReceiverListen = specifyHost(o.ReceiverListen, cmp.Or(o.routeAddress, "127.0.0.1"))
 	}
 	if name != report.Against {
 		return o
@@ -213,4 +219,15 @@ func (o Options) For(name string) Options {
 		o.EngineFlags = slices.DeleteFunc(slices.Clone(o.AgainstFlags), func(flag string) bool { return flag == "" })
 	}
 	return o
+}
+
+// specifyHost replaces 0.0.0.0 or :: in a HOST[:PORT] by host, because no delivery can go there.
+func specifyHost(listen, host string) string {
+	if net.ParseIP(listen).IsUnspecified() {
+		return host
+	}
+	if given, port, _ := net.SplitHostPort(listen); net.ParseIP(given).IsUnspecified() {
+		return net.JoinHostPort(host, port)
+	}
+	return listen
 }

@@ -43,7 +43,7 @@ func (s *Session) describeServer() {
 	if o.routeAddress == "" {
 		return
 	}
-	if o.ReceiverListen == "" {
+	if o.For(report.Server).ReceiverListen != o.ReceiverListen {
 		s.Progress.Line("the receiver listens on %s, which is this machine's address on the way to the server", o.routeAddress)
 		s.AddSetting("receiver", o.routeAddress)
 	}

@@ -49,3 +49,21 @@ func TestMedian(t *testing.T) {
 	check(2, 3, 1, 2)
 	check(2.5, 4, 1)
 }
+
+func TestReceiverOnAllAddressesIsReachedByTheRouteToTheServer(t *testing.T) {
+	for _, tc := range []struct{ system, listen, route, proxy, want string }{
+		{report.Server, "0.0.0.0", "10.0.0.7", "", "10.0.0.7"},
+		{report.Server, "0.0.0.0:9000", "10.0.0.7", "", "10.0.0.7:9000"},
+		{report.Server, "[::]:9000", "fd00::7", "", "[fd00::7]:9000"},
+		{report.Server, "0.0.0.0", "", "", "127.0.0.1"},
+		{report.Server, "10.0.0.8", "10.0.0.7", "", "10.0.0.8"},
+		{report.Server, "0.0.0.0:9000", "10.0.0.7", "https://hooks.example.com", "0.0.0.0:9000"},
+		{report.Engine, "0.0.0.0", "10.0.0.7", "", "127.0.0.1"},
+		{report.Engine, "", "10.0.0.7", "", ""},
+	} {
+		o := Options{ReceiverListen: tc.listen, routeAddress: tc.route, ReceiverURL: tc.proxy}
+		if got := o.For(tc.system).ReceiverListen; got != tc.want {
+			t.Errorf("%+v: it listens on %q", tc, got)
+		}
+	}
+}

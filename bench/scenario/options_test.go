@@ -48,7 +48,7 @@ func TestScenariosRejectInvalidOptions(t *testing.T) {
 	check(&HTTPSHosts{Receivers: []string{"rude"}}, `unknown kind "rude"`)
 	check(&SaaS{Options: smallOptions(t, report.Forwarder)}, `cannot measure the system "forwarder"`)
 	check(&SaaS{Options: bench.Options{URL: "http://127.0.0.1:8071/api/v1", Keys: []string{"k"}}}, "without a path")
-	check(&SaaS{Options: bench.Options{URL: "http://127.0.0.1:8071", Keys: []string{"k"}, ReceiverListen: "0.0.0.0"}}, "one IP address")
+	check(&SaaS{Options: bench.Options{URL: "http://127.0.0.1:8071", Keys: []string{"k"}, ReceiverListen: "0.0.0.0:9000"}}, "one IP address")
 	check(&Latency{Options: smallOptions(t, report.Direct)}, "engine")
 	check(&Latency{Options: smallOptions(t), Shares: []float64{0}}, "shares")
 	check(&Latency{Options: smallOptions(t), Saturation: -1}, "saturation")

@@ -122,7 +122,7 @@ func (p *probe) advice(counts target.Counters) string {
 	case counts.Strangers > 0:
 		return "the payload was changed, but must arrive as it was sent"
 	case counts.Connections > 0 && p.caFile != "":
-		return "the server connected but sent no request: restart it so that it trusts the certificate authority in " + p.caFile
+		return "the server connected but sent no request: restart it so that it trusts the certificate authority in " + p.caFile + ", for Harepost with --egress-ca"
 	case counts.Connections > 0:
 		return "the server connected but sent no request"
 	}

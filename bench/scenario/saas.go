@@ -90,7 +90,7 @@ func (a *SaaS) Complete() error {
 	if a.URL != "" && !isOrigin {
 		return fmt.Errorf("bench: --url is %q, want a scheme and a host without a path, such as http://127.0.0.1:8071", weburl.Mask(a.URL))
 	}
-	if addr, err := netip.ParseAddr(a.ReceiverListen); a.ReceiverListen != "" && (err != nil || addr.IsUnspecified()) {
+	if _, err := netip.ParseAddr(a.ReceiverListen); a.ReceiverListen != "" && err != nil {
 		return fmt.Errorf("bench: --receiver-listen is %q, want one IP address of this machine: each host gets a port of its own", a.ReceiverListen)
 	}
 	switch {

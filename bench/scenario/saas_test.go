@@ -163,7 +163,7 @@ func smallSaaS(t *testing.T) (*SaaS, []byte) {
 func TestSaaSDrivesAnyServerWithSvixRoutes(t *testing.T) {
 	harnesstest.Long(t)
 	t.Parallel()
-	for _, listen := range []string{"", "127.0.0.1"} {
+	for _, listen := range []string{"", "0.0.0.0"} {
 		a, ca := smallSaaS(t)
 		server := startStrictSvix(t, ca)
 		a.URL, a.ReceiverListen, a.Duration = server.url, listen, time.Second
@@ -204,7 +204,7 @@ func TestSaaSNamesTheAuthorityThatTheServerLacks(t *testing.T) {
 	a, _ := smallSaaS(t)
 	server := startStrictSvix(t, nil)
 	a.URL = server.url
-	if _, err := bench.Measure(t.Context(), a); err == nil || !strings.Contains(err.Error(), "trusts the certificate authority in "+a.ReceiverCA) {
+	if _, err := bench.Measure(t.Context(), a); err == nil || !strings.Contains(err.Error(), "trusts the certificate authority in "+a.ReceiverCA+", for Harepost with --egress-ca") {
 		t.Errorf("Measure returned %v", err)
 	}
 	server.wantNoApplications()

@@ -127,6 +127,7 @@ func TestBenchNeedsOnlyURLAndKeyForRemoteServer(t *testing.T) {
 		wantBenchTexts(t, got.Stderr+got.Stdout, append(texts, "the receiver listens on "+benchHost)...)
 	}
 	check(r.bench("throughput", "--systems=forwarder,server"), "ran on different machines")
+	check(r.bench("throughput", "--receiver-listen", "0.0.0.0"))
 	check(r.bench("saas"), "!different machines") // it must approve its endpoints
 	for app, err := range r.client.Apps(t.Context()) {
 		t.Errorf("the application %q is left, %v", app.UID, err)
