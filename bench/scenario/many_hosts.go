@@ -11,7 +11,8 @@ import (
 	"github.com/harepost/harepost/bench/report"
 )
 
-// ManyHosts spreads a closed loop over so many destinations that each is rarely used.
+// ManyHosts spreads a closed loop over so many destinations that each is rarely used. It measures hosts
+// that respond immediately, which its findings describe, and hosts that respond after 200 ms.
 type ManyHosts struct {
 	bench.Options
 	Hosts       int  `name:"hosts" placeholder:"N" full:"100000" quick:"2000" range:"1..1048576" help:"Destinations."`
@@ -42,14 +43,22 @@ func (m *ManyHosts) Execute(ctx context.Context, s *bench.Session) error {
 	s.AddSetting("hosts", fmt.Sprintf("%d, %s, %s", m.Hosts, scheme, known))
 	s.AddSetting("loop", fmt.Sprintf("closed, %d connections", m.Connections))
 	at := report.Load{Axis: "hosts", Value: float64(m.Hosts)}
-	err := s.Interleave(ctx, bench.Plan{
+	immediate := bench.Plan{
 		System: report.Engine, Load: at, Accounts: 1, Receiver: receiver,
 		Generator: load.Options{
 			Connections: m.Connections, Payload: load.FixedSize(300),
 			Warmup: *m.Warmup, Duration: m.Duration,
 		},
-	})
-	if err != nil {
+	}
+	delayed := immediate
+	delayed.Load.Variant = "responding after 200 ms"
+	delayed.Setup = func(_ context.Context, st *bench.Testbed) error {
+		for i, url := range st.Targets {
+			st.Targets[i] = target.WithBehaviour(url, "delay=200ms")
+		}
+		return nil
+	}
+	if err := s.Interleave(ctx, immediate, delayed); err != nil {
 		return err
 	}
 	rounds := s.Rounds(report.Engine, at)

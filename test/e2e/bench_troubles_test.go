@@ -129,7 +129,7 @@ func TestReleaseCheckBenchNoisyCustomer(t *testing.T) {
 func TestReleaseCheckBenchManyHosts(t *testing.T) {
 	t.Parallel()
 	r, numbers := runQuickScenario(t, "many-hosts", "--https", "--warmup=100ms", "--duration=1s", "--hosts=50", "--connections=4")
-	rounds := wantRounds(t, r, 1)
+	rounds := wantRounds(t, r, 2)
 	allArrived(t, rounds...)
 	wantFinding(t, numbers, "deliveries to each host", rounds[0].Values[report.Accepted]/50, rounds[0].Values[report.Accepted]/50)
 	wantFinding(t, numbers, "most open connections", 0, 50*128) // 128 is the limit per destination
