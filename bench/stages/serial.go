@@ -31,9 +31,7 @@ var sections = []section{
 	{name: "in-memory set lock", inside: []string{"engine/state.(*inMemorySet).add", "engine/state.(*inMemorySet).remove"}},
 	{name: "admission lock", inside: []string{"admission.(*Gate).Enter", "admission.(*Gate).Leave"}, outside: []string{"admission.(*Gate).wait"}},
 	{name: "destination name lock", inside: []string{"destinations.(*laneCache)."}},
-	{name: "connection pool lock", inside: []string{
-		"transport.(*pool).get", "transport.(*pool).addLocked", "transport.(*pool).forgetEmptyLocked", "transport.(*pool).check", "transport.(*pool).sweep",
-	}, outside: []string{"transport.(*pool).retire", "transport.(*conn).abort"}},
+	{name: "connection pool lock", inside: []string{"transport.(*pool).trim"}}, // the shards have their own locks
 	{name: "DNS cache lock", inside: []string{
 		"transport.(*resolver).cachedLocked", "transport.(*resolver).startLocked", "transport.(*resolver).run",
 	}, outside: []string{"transport.(*resolver).lookup"}},
