@@ -49,8 +49,8 @@ type Options struct {
 
 	// Limits on in-memory deliveries; see the package comment. Defaults: 65,536 deliveries, 32 MiB
 	// of records and bodies, 128 MiB of log. A delivery takes about 700 bytes for a 300-byte payload,
-	// including the scheduler's share. Only the deliveries of the last five seconds may exceed the first
-	// two defaults.
+	// including the scheduler's share. Only the deliveries of the last five seconds may exceed the
+	// default count.
 	YoungDeliveries int
 	YoungBytes      int64
 	YoungLogBytes   int64
@@ -67,7 +67,7 @@ type Options struct {
 	Logger *slog.Logger // default slog.Default()
 }
 
-const defaultYoungDeliveries, defaultYoungBytes = 1 << 16, 32 << 20
+const defaultYoungDeliveries = 1 << 16
 
 func (o *Options) withDefaults() {
 	o.CacheBytes = cmp.Or(o.CacheBytes, 64<<20)
@@ -75,7 +75,7 @@ func (o *Options) withDefaults() {
 	o.BaseLevelBytes = cmp.Or(o.BaseLevelBytes, 64<<20)
 	o.DuplicateFilterBytes = cmp.Or(o.DuplicateFilterBytes, 256<<20)
 	o.YoungDeliveries = cmp.Or(o.YoungDeliveries, defaultYoungDeliveries)
-	o.YoungBytes = cmp.Or(o.YoungBytes, defaultYoungBytes)
+	o.YoungBytes = cmp.Or(o.YoungBytes, 32<<20)
 	o.YoungLogBytes = cmp.Or(o.YoungLogBytes, 128<<20)
 	if o.Failed == nil {
 		o.Failed = func(err error) { panic(err) }

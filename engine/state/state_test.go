@@ -647,7 +647,7 @@ func TestDeliveriesOfOneIndexAreEvictedTogether(t *testing.T) {
 
 func TestOnlyRecentDeliveriesUseTheMemoryBeyondTheDefault(t *testing.T) {
 	f := newTraffic(t)
-	f.state.opts.YoungDeliveries, f.state.opts.YoungBytes = 4*defaultYoungDeliveries, 4*defaultYoungBytes
+	f.state.opts.YoungDeliveries, f.state.opts.YoungBytes = 4*defaultYoungDeliveries, 128<<20
 	f.apply(t, f.accepts(t, defaultYoungDeliveries+3000, false))
 	acceptAfter := func(wait time.Duration, wantBeyond int) {
 		t.Helper()
