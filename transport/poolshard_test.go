@@ -2,7 +2,6 @@ package transport
 
 import (
 	"fmt"
-	"math/rand/v2"
 	"runtime"
 	"sync"
 	"testing"
@@ -101,8 +100,8 @@ func TestConcurrentReturnsLeaveThePoolExactlyFull(t *testing.T) {
 
 func TestPoolCountsEveryConnectionOnceBesideEvictions(t *testing.T) {
 	pt := newPoolTest(t, func(o *Options) { o.IdleConns, o.Hosts, o.Conns = 20, 18, 24 })
-	pt.concurrently(func(_ int, dial func(destination) *conn) {
-		d := destination{host: fmt.Sprint(rand.IntN(30))}
+	pt.concurrently(func(host int, dial func(destination) *conn) {
+		d := destination{host: fmt.Sprint(host % 30)}
 		c := pt.p.get(d)
 		if c == nil {
 			c = dial(d)
