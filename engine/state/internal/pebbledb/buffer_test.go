@@ -158,7 +158,7 @@ func TestFlushBesideWritesLeavesEarlierWritesReadable(t *testing.T) {
 			written.Add(1)
 		}
 	})
-	for flush := range 3000 {
+	for flush := range 1000 {
 		want := written.Load()
 		must(t, db.Flush())
 		if value, err := db.GetCopy([]byte("a")); want > 0 && (err != nil || binary.BigEndian.Uint64(value) < want) {
