@@ -104,7 +104,9 @@ func (d Demand) Plan(limit int) Plan {
 	p := d.planAt(stateFiles, max(tooMany-1, minConcurrency))
 	// Slow jobs share the rest with idle connections, so that they lower neither flag.
 	rest := p.TargetConns - p.Attempts + max(limit-p.Total(), 0)
-	p.LongAttempts = max(min(p.Attempts, rest/2), 1)
+	// Attempts beyond the default first use the idle connections' half, since those can borrow it back.
+	beyondDefault := max(p.Attempts-Default.Attempts, 0)
+	p.LongAttempts = max(min(p.Attempts, (rest+beyondDefault)/2, 3*rest/4), 1)
 	p.TargetConns = p.Attempts + max(rest, p.LongAttempts+1)
 	// Idle connections borrow from attempts up to two thirds of all sockets. That bounds their memory:
 	// a pool that never fills gives bench saas a quarter more peak RSS than a pool of 6,000.

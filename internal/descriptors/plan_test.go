@@ -46,8 +46,8 @@ func TestDefaultAttemptsFollowTheMachine(t *testing.T) {
 		{16, 2, 65536, 8192},
 		{16, 1, 65536, 4096},
 		{16, 0, 65536, 4096}, // the memory is unknown
-		{16, 64, 20_000, 6024},
-		{16, 64, 12_000, 4096},
+		{16, 64, 20_000, 8754},
+		{16, 64, 12_000, 4802},
 		{16, 64, 1024, 4096}, // which the plan lowers, with a warning
 		{32, 64, 65536, 47802},
 		{32, 64, 1 << 20, 65536},

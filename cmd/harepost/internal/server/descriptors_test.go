@@ -37,7 +37,7 @@ func TestOnlyAnUnsetMaxInFlightFollowsTheMachine(t *testing.T) {
 		}
 	}
 	check(32768, 65536)
-	check(6024, 20_000)
+	check(8754, 20_000)
 	check(4096, 65536, "--max-in-flight=4096")
 	check(200, 65536, "--max-in-flight=200")
 }
