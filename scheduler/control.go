@@ -157,7 +157,7 @@ func (c *control) followBreaker(event EventKind, now Time) {
 	}
 }
 
-// jobRuns counts a late attempt of a URL that expects long ones as a success for the pacer. Refusals
+// jobRuns counts an overlong attempt of a URL that expects long ones as a success for the pacer. Refusals
 // come immediately, and would otherwise be compared with successes that are hours away. While no limit
 // is known, it also lets twice as many attempts run as do now.
 func (c *control) jobRuns(begun, now Time, maxInFlight int32) {

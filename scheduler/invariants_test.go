@@ -103,8 +103,8 @@ func longInvariants(s *Scheduler) error {
 		n := s.items.at(i)
 		c := byURL[n.url]
 		byURL[n.url] = counts{long: c.long + b2i(n.isLong()), slots: c.slots + b2i(n.flags&inLongSlot != 0)}
-		watched += b2i(n.flags&(isLate|mayBeLong) == isLate|mayBeLong)
-		awaitLong += b2i(n.flags&(isLate|mayBeLong|inLongSlot) == isLate|mayBeLong)
+		watched += b2i(n.flags&(isOverlong|mayBeLong) == isOverlong|mayBeLong)
+		awaitLong += b2i(n.flags&(isOverlong|mayBeLong|inLongSlot) == isOverlong|mayBeLong)
 	}
 	for _, r := range s.byURL {
 		u, c := s.urls.at(r), byURL[r]
@@ -314,7 +314,7 @@ func urlInvariants(s *Scheduler, r urlRef, u *url, l *lane) error {
 		return fmt.Errorf("in band %d, belongs to %d", u.band, u.targetBand(l))
 	case !waits && u.busy == 0 && !inWheel:
 		return fmt.Errorf("nothing in it, and nothing wakes it")
-	case u.flights-u.long > lateShare*s.maxInFlight(l):
+	case u.flights-u.long > overlongShare*s.maxInFlight(l):
 		return fmt.Errorf("%d in flight", u.flights)
 	case waits && !inHeap && !inWheel:
 		return fmt.Errorf("forgotten: first item is due at %d, now %d", due, s.now)

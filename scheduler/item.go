@@ -35,13 +35,13 @@ type item struct {
 type itemFlags uint8
 
 const (
-	isLate       itemFlags = 1 << iota // in flight for longer than slowAfter; not in Scheduler.flying
+	isOverlong   itemFlags = 1 << iota // in flight for longer than slowAfter; not in Scheduler.flying
 	inTail                             // waits in its URL's tail; not in url.stored
 	fromTail                           // in flight; was taken from its URL's tail
 	inShare                            // in flight, within its group's share of the slots
 	holdsPayload                       // in flight, with a hold in the payloadLedger
 	inRate                             // in flight, and counted against its lane's rate
-	mayBeLong                          // in flight, not yet for LongAfter; in Scheduler.watched if it is late
+	mayBeLong                          // in flight, not yet for LongAfter; in Scheduler.watched if it is overlong
 	inLongSlot                         // in flight, in one of Options.LongSlots
 )
 

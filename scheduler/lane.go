@@ -22,8 +22,8 @@ type lane struct {
 	broken    int32  // URLs whose breaker is not closed
 	throttled int32  // URLs for which isThrottled holds
 	flights   int32  // attempts in flight
-	late      int32  // attempts in flight for longer than slowAfter
-	long      int32  // late attempts that have kept a slot beyond LongAfter
+	overlong  int32  // attempts in flight for longer than slowAfter
+	long      int32  // overlong attempts that have kept a slot beyond LongAfter
 	longURLs  int32  // URLs with such an attempt
 	longSlots int32  // attempts in long slots
 	ended     uint32 // see LaneView.Ended
@@ -96,7 +96,7 @@ func (s *Scheduler) refreshLane(r laneRef, l *lane) {
 		s.refreshURLs(r, l) // they may want pages, and belong to another band
 	}
 	l.blocked = blocked
-	s.fair.setOpen(r, l, held <= s.now && l.flights < s.laneLimit(l), l.longSlots/lateShare >= s.maxInFlight(l))
+	s.fair.setOpen(r, l, held <= s.now && l.flights < s.laneLimit(l), l.longSlots/overlongShare >= s.maxInFlight(l))
 	if held > s.now && l.due > 0 {
 		s.laneWheel.set(uint32(r), held)
 	} else {

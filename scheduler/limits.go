@@ -168,12 +168,12 @@ func (g *registry) maxInFlight(l *lane) int32 {
 	return int32(g.opts.LaneConcurrency)
 }
 
-// lateShare bounds a lane's attempts, including hanging ones, as a multiple of its limit. The lane may
+// overlongShare bounds a lane's attempts, including hanging ones, as a multiple of its limit. The lane may
 // start as many in long slots.
-const lateShare = 4
+const overlongShare = 4
 
 // laneLimit returns how many attempts of the lane may be in flight. Unless parallelism is
-// configured, hanging attempts do not count, up to lateShare. Otherwise a hundred unresponsive URLs
+// configured, hanging attempts do not count, up to overlongShare. Otherwise a hundred unresponsive URLs
 // would block a host's other URLs until their attempts time out, and hanging deliveries would block
 // their URL's tail. Long attempts do not count at all.
 func (g *registry) laneLimit(l *lane) int32 {
@@ -185,7 +185,7 @@ func (g *registry) laneLimit(l *lane) int32 {
 		return min(l.control.concurrency(limit), limit)
 	}
 	if l.limits.set.Parallelism == 0 {
-		limit += min(l.late-l.long, (lateShare-1)*limit) + l.long
+		limit += min(l.overlong-l.long, (overlongShare-1)*limit) + l.long
 	}
 	return limit
 }

@@ -30,7 +30,7 @@ func (s *Scheduler) ExpectLong(id ID, now Time) {
 		return
 	}
 	if n.flags&(mayBeLong|inLongSlot) == 0 {
-		if n.flags |= mayBeLong; n.flags&isLate != 0 {
+		if n.flags |= mayBeLong; n.flags&isOverlong != 0 {
 			s.watch(i)
 		}
 	}
@@ -50,7 +50,7 @@ func (s *Scheduler) Evicted() []ID {
 	return ids
 }
 
-// watch adds a late attempt to those that markLong will examine.
+// watch adds an overlong attempt to those that markLong will examine.
 func (s *Scheduler) watch(i itemRef) {
 	s.items.append(&s.watched, i)
 	s.fair.awaitLong += b2i(s.items.at(i).flags&inLongSlot == 0)
@@ -149,7 +149,7 @@ func (u *url) needsLongSlots() bool {
 }
 
 // spareLongSlots returns how many attempts an account that holds that many long slots may start in
-// them. Up to three quarters of the free ones are kept for late attempts, which may soon need them.
+// them. Up to three quarters of the free ones are kept for overlong attempts, which may soon need them.
 func (q *fairQueue) spareLongSlots(held int32) int32 {
 	t := &q.turns[bandLong]
 	free := t.maxFlights - t.flights

@@ -213,7 +213,7 @@ func (m *model) startOne() error {
 		return fmt.Errorf("started %v in a lane held until %d, now %d", d, m.resume[k], m.now)
 	case m.quotas[d.Lane].isUsedUp(m.now):
 		return fmt.Errorf("started %v beyond its quota %+v, now %d", d, m.quotas[d.Lane], m.now)
-	case m.flights[k]-int(m.s.lanes.at(m.s.byKey[k]).late) >= m.s.opts.LaneConcurrency, m.flights[k]-int(m.s.lanes.at(m.s.byKey[k]).long) >= lateShare*m.s.opts.LaneConcurrency:
+	case m.flights[k]-int(m.s.lanes.at(m.s.byKey[k]).overlong) >= m.s.opts.LaneConcurrency, m.flights[k]-int(m.s.lanes.at(m.s.byKey[k]).long) >= overlongShare*m.s.opts.LaneConcurrency:
 		return fmt.Errorf("started %v over the limit of its lane", d)
 	}
 	l.state, l.begun = itemInFlight, m.now

@@ -416,10 +416,10 @@ func (p *pacer) check(now Time, r *result) {
 	// was measured at a peak.
 	same := share >= 0.6*p.test.high && share <= maxChance+0.15 && (!p.assumeLimit || p.pace == minPace)
 	more := p.test.evidence(r) >= decision
-	isLate := now-p.since >= maxTrial
-	isOver := isLate && p.pace > minPace                    // minPace may have been no cut
+	hasTimedOut := now-p.since >= maxTrial
+	isOver := hasTimedOut && p.pace > minPace               // minPace may have been no cut
 	isRefilled := p.afterPause && now-p.since < 2*burstTime // a full bucket takes any pace for a while
-	fewer := p.test.score <= -decision && !isRefilled || isLate && p.test.score < 0
+	fewer := p.test.score <= -decision && !isRefilled || hasTimedOut && p.test.score < 0
 	looksRandom := p.maybeRandom && r.retryAfter == 0 && same
 	switch {
 	case (more || isOver) && looksRandom:

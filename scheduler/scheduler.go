@@ -15,9 +15,9 @@ type Scheduler struct {
 	deferred deferrals
 
 	events []Event  // queue for NextEvent, at most maxEvents
-	flying itemList // attempts in flight in start order, except late ones
+	flying itemList // attempts in flight in start order, except overlong ones
 
-	watched itemList // late attempts that may become long, in start order
+	watched itemList // overlong attempts that may become long, in start order
 	evicted []ID     // see Evicted
 
 	pages                   map[urlRef]*page // requests being read
@@ -274,10 +274,10 @@ func (s *Scheduler) conclude(i itemRef, e Ended) {
 // endAttempt frees the slot and the payload of an item in flight.
 func (s *Scheduler) endAttempt(u *url, i itemRef) {
 	n, l := s.items.at(i), s.lanes.at(u.lane)
-	if n.flags&isLate == 0 {
+	if n.flags&isOverlong == 0 {
 		s.items.unlink(&s.flying, i)
 	} else {
-		l.late--
+		l.overlong--
 		if n.flags&mayBeLong != 0 {
 			s.unwatch(i)
 		}
@@ -416,7 +416,7 @@ const wakeBatch = 4096
 func (s *Scheduler) Wake(now Time) {
 	s.now = now
 	s.settle(settleItems)
-	s.markLate()
+	s.markOverlong()
 	s.markLong()
 	s.resumeAll()
 	wakeUp(s.laneWheel, now, func(key uint32) {
@@ -460,15 +460,15 @@ func (s *Scheduler) NextWake() (Time, bool) {
 	if long, watched := s.reachesAge(&s.watched, longAfter); watched && (!ok || long < at) {
 		at, ok = long, true
 	}
-	if late, flying := s.reachesAge(&s.flying, slowAfter); flying && (!ok || late < at) {
-		return late, true
+	if overlongAt, flying := s.reachesAge(&s.flying, slowAfter); flying && (!ok || overlongAt < at) {
+		return overlongAt, true
 	}
 	return at, ok
 }
 
-// markLate marks the URLs of attempts older than slowAfter as slow. An unresponsive URL is thus
+// markOverlong marks the URLs of attempts older than slowAfter as slow. An unresponsive URL is thus
 // isolated before its attempts time out.
-func (s *Scheduler) markLate() {
+func (s *Scheduler) markOverlong() {
 	for {
 		at, ok := s.reachesAge(&s.flying, slowAfter)
 		if !ok || at > s.now {
@@ -477,10 +477,10 @@ func (s *Scheduler) markLate() {
 		i := s.flying.head
 		n := s.items.at(i)
 		s.items.unlink(&s.flying, i)
-		n.flags |= isLate
+		n.flags |= isOverlong
 		u := s.urls.at(n.url)
 		l := s.lanes.at(u.lane)
-		l.late++
+		l.overlong++
 		u.slow = true
 		if n.flags&mayBeLong != 0 {
 			s.watch(i)

@@ -408,7 +408,7 @@ func (w *sim) mayStart(l *simLane, d *simDelivery) {
 		parallel = l.limits.Parallelism
 	} else {
 		lane := w.s.lanes.at(w.s.byKey[laneID{l.key, false}])
-		parallel += min(int(lane.late-lane.long), (lateShare-1)*parallel) + int(lane.long) // attempts that hang do not count
+		parallel += min(int(lane.overlong-lane.long), (overlongShare-1)*parallel) + int(lane.long) // attempts that hang do not count
 	}
 	switch {
 	case d.item.Due > w.clock():

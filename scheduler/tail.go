@@ -85,8 +85,8 @@ func (s *Scheduler) refreshTail(r urlRef, u *url, l *lane) Time {
 	}
 	if u.tail == 0 {
 		if u.breaker.state == Closed {
-			if u.breaker.streak == 0 && (l.late == 0 || u.expectsLong) {
-				return 0 // the usual case; markLate refreshes the URL
+			if u.breaker.streak == 0 && (l.overlong == 0 || u.expectsLong) {
+				return 0 // the usual case; markOverlong refreshes the URL
 			}
 			if at := u.stallsAt(); at == 0 || at > s.now {
 				return at
@@ -126,7 +126,7 @@ func (g *registry) extraAttemptAt(u *url, l *lane) (Time, bool) {
 	t := g.tails.at(u.tail)
 	startedAt := min(u.startedAt, g.now)
 	switch {
-	case u.expectsLong || !g.hasNewest(t) || l.late == 0 || l.flights-l.long >= lateShare/2*g.maxInFlight(l):
+	case u.expectsLong || !g.hasNewest(t) || l.overlong == 0 || l.flights-l.long >= overlongShare/2*g.maxInFlight(l):
 		return 0, false
 	case t.succeeded:
 		return startedAt, true
@@ -141,7 +141,7 @@ func (g *registry) extraAttemptAt(u *url, l *lane) (Time, bool) {
 func (s *Scheduler) takeFromTail(u *url, l *lane) itemRef {
 	t := s.tails.at(u.tail)
 	headsTurn := t.run >= tailRun && u.flights < u.concurrency(s.maxInFlight(l))
-	if t.headAt = min(t.headAt, s.now); l.late > 0 && s.now-t.headAt < newProbe {
+	if t.headAt = min(t.headAt, s.now); l.overlong > 0 && s.now-t.headAt < newProbe {
 		headsTurn = false // its attempts would soon hold every slot
 	}
 	if headsTurn || len(t.items) == 0 || s.newestOf(t).due > s.now {
