@@ -4,13 +4,12 @@ import (
 	"cmp"
 	"fmt"
 	"math"
-	"regexp"
-	"strings"
 	"time"
 
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/internal/delivery/schedbridge"
 	"github.com/harepost/harepost/engine/lane"
+	"github.com/harepost/harepost/internal/phrase"
 	"github.com/harepost/harepost/scheduler"
 )
 
@@ -40,16 +39,9 @@ func (b *Behind) LimitSource() string {
 	return "default"
 }
 
-// plainWord matches an argument that a shell leaves as it is.
-var plainWord = regexp.MustCompile(`^[\w:/.@+-]+$`)
-
 // Command returns the command line that raises the limit. An operator's command names the account.
 func (b *Behind) Command(forOperator bool) string {
-	name := b.name.String()
-	if !plainWord.MatchString(name) { // a sender chooses its flow keys
-		name = "'" + strings.ReplaceAll(name, "'", `'\''`) + "'"
-	}
-	command := fmt.Sprintf("harepost destinations set %s --parallelism %d", name, b.Parallelism)
+	command := fmt.Sprintf("harepost destinations set %s --parallelism %d", phrase.Word(b.name.String()), b.Parallelism)
 	if forOperator {
 		command += " --account-id " + b.account.String()
 	}

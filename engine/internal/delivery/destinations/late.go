@@ -10,17 +10,16 @@ import (
 	"github.com/harepost/harepost/engine/lane"
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/internal/condition"
-	"github.com/harepost/harepost/internal/phrase"
 	"github.com/harepost/harepost/scheduler"
 )
 
 // A delivery is late if it is unfinished lateAfter after it could first have gone. Age alone would warn of
-// every burst and every short deploy, so a lane gets a warning only if one of two tests holds:
+// every burst and every short deploy, so a lane gets a warning only if one of two tests finds trouble:
 //
 //   - Tried: its late deliveries that keep failing outnumber what its random failures explain.
 //   - Untried: a late delivery has not started, and the backlog has not shrunk in trendTime.
 //
-// The warning ends when nothing is late, or neither test has held for calmTime.
+// The warning ends when nothing is late, or neither test has found trouble for calmTime.
 const (
 	lateAfter   = 5 * time.Minute
 	minFailures = 3
@@ -103,8 +102,9 @@ type lateWatch struct {
 	flight      state.Position // the oldest late attempt that was in flight
 	flightSince time.Time
 
-	heldAt, triedHeldAt time.Time // when a test last held; zero if the lane has no warning
-	late                *Late
+	troubleAt time.Time // when either test last found trouble
+	failingAt time.Time // when the tried test last did
+	warning   *Late     // nil if the lane has none
 }
 
 type backlogAt struct{ unixMilli, deliveries int64 }
@@ -135,12 +135,12 @@ func (s *lateScan) judgeAll() error {
 		}
 		w := cmp.Or(s.lateWatches[l], new(lateWatch))
 		watches[l] = w
-		s.judge(l, t, w, explained)
-		if w.late != nil {
+		w.warning = s.judge(l, t, w, explained)
+		if w.warning != nil {
 			if all[l.Account] == nil {
 				all[l.Account] = make(map[state.Lane]*Late)
 			}
-			all[l.Account][l] = w.late
+			all[l.Account][l] = w.warning
 		}
 		if err := s.pace(0); err != nil {
 			return err
@@ -171,42 +171,54 @@ func (r *Reporter) explainedLanes() map[laneName]bool {
 	return lanes
 }
 
-// judge raises, updates or ends the warning of a lane. Another warning only prevents a new one. Failure
-// streaks come and go at a receiver that fails in part, and this warning would flap with them.
-func (s *lateScan) judge(l state.Lane, t *tally, w *lateWatch, explained map[laneName]bool) {
+// judge returns the warning that a lane has after this scan, or nil. Another warning only prevents a new
+// one. Failure streaks come and go at a receiver that fails in part, and this warning would flap with them.
+func (s *lateScan) judge(l state.Lane, t *tally, w *lateWatch, explained map[laneName]bool) *Late {
 	now := s.core.TrustedNow()
 	growth, hasTrend := w.noteBacklog(t.backlog, now)
-	if t.tried.count+t.untried.count == 0 || w.late == nil && explained[laneName{uint64(l.Account), s.NameOf(l).String()}] {
-		w.late = nil
-		return
+	hasCandidates := t.tried.count+t.untried.count > 0
+	if !hasCandidates || w.warning == nil && explained[laneName{uint64(l.Account), s.NameOf(l).String()}] {
+		return nil
 	}
+
 	v, _ := s.inspect().Lane(l)
 	tried, untried := s.confirm(&t.tried, &v, now), s.confirm(&t.untried, &v, now)
+	isFailing := tried.count > 0 && now.Sub(s.watchedSince) >= countingTime && !tried.areExplainedByChance(&v, now)
+	isBackedUp := untried.count > 0 && hasTrend && (growth > 0 || growth == 0 && !untried.oldest.isAtLimit(now))
 	hangs := w.noteFlight(&untried, now)
-	if tried.count > 0 && now.Sub(s.watchedSince) >= countingTime && !tried.isRandom(&v, now) {
-		w.heldAt, w.triedHeldAt = now, now
+	if isFailing {
+		w.failingAt = now
 	}
-	if hangs || untried.count > 0 && hasTrend && (growth > 0 || growth == 0 && !untried.oldest.isAtLimit) {
-		w.heldAt = now
+	if isFailing || isBackedUp || hangs {
+		w.troubleAt = now
 	}
-	oldest := tried.oldest
+	if now.Sub(w.troubleAt) >= calmTime {
+		return nil
+	}
+
+	example := chooseExample(&tried, &untried, hangs)
+	if example == nil { // all are excused for the moment, so the last description stays
+		return w.warning
+	}
+	late := s.describeLate(l, &t.owner, max(tried.count+untried.count, 1), example)
+	late.IsFailing = now.Sub(w.failingAt) < calmTime
+	if w.warning != nil {
+		late.Condition.Since = w.warning.Condition.Since
+	}
+	return late
+}
+
+// chooseExample returns the delivery that a warning names, or nil if none is late.
+func chooseExample(tried, untried *findings, hangs bool) *finding {
 	switch {
-	case now.Sub(w.heldAt) >= calmTime:
-		w.late = nil
-		return
 	case hangs:
-		oldest = untried.inFlight
-	case tried.count+untried.count == 0: // they are excused for the moment, so the last description stays
-		return
-	case tried.count == 0, untried.count > 0 && untried.oldest.since.Before(oldest.since):
-		oldest = untried.oldest
+		return &untried.inFlight
+	case untried.count > 0 && (tried.count == 0 || untried.oldest.since.Before(tried.oldest.since)):
+		return &untried.oldest
+	case tried.count > 0:
+		return &tried.oldest
 	}
-	late := s.describeLate(l, &t.owner, max(tried.count+untried.count, 1), &oldest)
-	late.IsFailing = now.Sub(w.triedHeldAt) < calmTime
-	if w.late != nil {
-		late.Condition.Since = w.late.Condition.Since
-	}
-	w.late = late
+	return nil
 }
 
 // noteFlight reports whether an attempt has been in flight for trendTime beyond its timeout.
@@ -214,26 +226,20 @@ func (w *lateWatch) noteFlight(f *findings, now time.Time) (hangs bool) {
 	if f.inFlight.Position != w.flight {
 		w.flight, w.flightSince = f.inFlight.Position, now
 	}
-	return w.flight != state.Position{} && now.Sub(w.flightSince) >= f.inFlight.timeout+trendTime
+	return w.flight != state.Position{} && now.Sub(w.flightSince) >= f.inFlight.row.Timeout+trendTime
 }
 
-// isRandom reports whether a lane's random failures explain its late deliveries.
-func (f *findings) isRandom(v *scheduler.LaneView, now time.Time) bool {
-	others := max(v.Failures-f.justFailed, 0) // or a lone delivery would explain itself for a minute
-	share := float64(others) / float64(max(v.Successes+v.Failures, 1))
-	allowance := min(share, maxRandomShare) * v.Throughput * time.Minute.Seconds()
-	failsAsOftenByChance := v.Throughput*chanceHorizon.Seconds()*math.Pow(maxRandomShare, float64(f.maxFailures)) >= 1
-	return float64(f.count) <= allowance && failsAsOftenByChance && now.Sub(f.oldest.since) < maxRandomAge
-}
+// areExplainedByChance reports whether a lane's random failures explain its late deliveries.
+func (f *findings) areExplainedByChance(v *scheduler.LaneView, now time.Time) bool {
+	// The late deliveries' own failures do not count, or a lone delivery would explain itself for a minute.
+	otherFailures := max(v.Failures-f.justFailed, 0)
+	failureShare := min(float64(otherFailures)/float64(max(v.Successes+v.Failures, 1)), maxRandomShare)
+	failuresPerMinute := failureShare * v.Throughput * time.Minute.Seconds()
 
-func (s *lateScan) describeLate(l state.Lane, owner *laneOwner, count int64, oldest *finding) *Late {
-	s.work += 4 * rowCost
-	subject, text := s.subject(l.Account, s.NameOf(l))
-	late := &Late{Endpoint: owner.endpoint, App: owner.app, Oldest: "The oldest, " + oldest.ID.String() + ", " + oldest.state + "."}
-	late.Condition = condition.Condition{
-		Kind: condition.DeliveriesOverdue, Subject: subject, Since: oldest.since, Count: count, Code: oldest.code, Receiver: owner.receiver,
-		Cause:   text + " has " + phrase.Plural(count, "late delivery", "late deliveries") + ". " + late.Oldest,
-		Command: condition.Command("deliveries list --status pending --until 5m --destination", subject.ID),
-	}
-	return late
+	// If each attempt failed with the chance maxRandomShare, this many deliveries would fail as often in
+	// a row as the worst late delivery has, within chanceHorizon.
+	chanceOfStreak := math.Pow(maxRandomShare, float64(f.maxFailures))
+	expectedStreaks := chanceOfStreak * v.Throughput * chanceHorizon.Seconds()
+
+	return float64(f.count) <= failuresPerMinute && expectedStreaks >= 1 && now.Sub(f.oldest.since) < maxRandomAge
 }

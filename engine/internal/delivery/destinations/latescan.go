@@ -36,6 +36,8 @@ type candidate struct {
 	head state.Position // of the order in which it waits, or zero
 }
 
+func (c *candidate) isBehindHead() bool { return !c.head.ID.IsZero() }
+
 // A candidateSet counts the candidates of one test at a lane, and keeps an even sample of them.
 type candidateSet struct {
 	count  int64
@@ -146,10 +148,10 @@ func (s *lateScan) countPage(page []candidate, now time.Time) {
 			continue
 		}
 		isUntried := c.Due <= lateBefore
-		if isUntried || c.Attempt == 1 && c.Due <= now.UnixMilli() || c.head != (state.Position{}) {
+		if isUntried || c.Attempt == 1 && c.Due <= now.UnixMilli() || c.isBehindHead() {
 			t.backlog++
 		}
-		isTried := c.Attempt >= minFailures && c.ID.UnixMilli() <= lateBefore && c.head == (state.Position{})
+		isTried := c.Attempt >= minFailures && c.ID.UnixMilli() <= lateBefore && !c.isBehindHead()
 		if (isUntried || isTried) && t.tried.count+t.untried.count == 0 {
 			s.prepare(c.lane, t)
 		}

@@ -33,7 +33,7 @@ type laneScan struct {
 
 	server serverTrend
 
-	late []scheduler.LaneKey // lanes with a delivery that has been due for throttledAfter
+	delayed []scheduler.LaneKey // lanes with a delivery that has been due for throttledAfter
 
 	stored []scheduler.LaneKey // lanes with deliveries on disk, whose last attempt in this term has not failed
 }
@@ -78,7 +78,7 @@ func (s *Service) UpdateMetrics() {
 			starved.add(v, int64(v.Young)+b.Pending, at)
 		}
 		if lagOf(v, at) > throttledAfter {
-			w.late = append(w.late, v.Key)
+			w.delayed = append(w.delayed, v.Key)
 		}
 		if l.pending > 0 || l.inFlight > 0 {
 			w.add(l)

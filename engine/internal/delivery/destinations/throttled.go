@@ -20,7 +20,7 @@ func (r *Reporter) reportThrottled(s *condition.Survey) {
 	if scan == nil {
 		return
 	}
-	for _, key := range scan.late {
+	for _, key := range scan.delayed {
 		if s.Account != 0 && s.Account != key.Account {
 			continue
 		}
