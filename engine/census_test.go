@@ -157,7 +157,7 @@ func TestSeriesDoNotGrowWithApplicationsEndpointsEventTypesOrSchedules(t *testin
 				p.sendMessage(name, name, name)
 				p.put(name, "* * * * *")
 			}
-			letPass(3*time.Minute + countTime)
+			letPass(7*time.Minute + countTime) // until the endpoints count as failing
 			must.Equal(t, "counts", censusOf(p.e), fmt.Sprint(2*n, n, 2*n, n, n, n))
 			var page strings.Builder
 			p.e.WriteMetrics(&page)

@@ -252,6 +252,8 @@ func TestFirstFailureIsNoConditionWhileAnEarlyRetryMayMendIt(t *testing.T) {
 		})
 		c.want()
 		letPass(time.Minute)
+		c.want("endpoint_failing") // its next retry is an hour away
+		letPass(30 * time.Second)
 		c.want("destination_failing", "endpoint_failing")
 	})
 }

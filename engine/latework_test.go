@@ -36,6 +36,10 @@ type company struct {
 	dice   map[string]*rand.Rand // by delivery; see roll
 	isDown bool                  // every connection to the handler is refused
 	chat   []chatEvent
+
+	pausedUntil  time.Time // the handler responds with 429, and asks for a pause until then
+	chatRefuses  func(chatEvent) bool
+	chatAttempts int
 }
 
 type chatEvent struct {
@@ -45,12 +49,15 @@ type chatEvent struct {
 
 const chatPort = 10
 
-func newCompany(t *testing.T, hasCluster bool) *company {
+func newCompany(t *testing.T, hasCluster bool, changes ...func(*Options)) *company {
 	c := &company{shop: &shop{t: t}, rng: rand.New(rand.NewPCG(randtest.Seed(t), 1)), dice: map[string]*rand.Rand{}}
 	options := func() Options {
 		o := testOptions(t, vfs.NewMem())
 		c.Egress, o.Transport, o.BreakerFailures, o.FanOut.Timeout = o.Transport, c, 0, 15*time.Second
 		o.Events.Target, o.Events.Secret = new(targetOf(t, fmt.Sprint("http://127.0.0.1:", chatPort))), operatorSecret
+		for _, change := range changes {
+			change(&o)
+		}
 		return o
 	}
 	c.opts, c.interrupt = options(), c.restart
@@ -86,10 +93,16 @@ func (c *company) roll(deliveryID string) float64 {
 func (c *company) Do(req *transport.Request, res *transport.Result) {
 	*res = transport.Result{Status: 200, Outcome: transport.Delivered, Connected: true, Started: time.Now(), Latency: time.Millisecond}
 	c.mu.Lock()
-	chance, isDown := c.roll(req.DeliveryID), c.isDown
+	chance, isDown, pause := c.roll(req.DeliveryID), c.isDown, time.Until(c.pausedUntil)
 	if req.Port == chatPort {
-		c.chat = append(c.chat, chatEvent{})
-		_ = json.Unmarshal(req.Body, &c.chat[len(c.chat)-1])
+		var ev chatEvent
+		_ = json.Unmarshal(req.Body, &ev)
+		c.chatAttempts++
+		if c.chatRefuses != nil && c.chatRefuses(ev) {
+			res.Status, res.Outcome, res.Code = 503, transport.Failed, transport.CodeHTTPStatus
+		} else {
+			c.chat = append(c.chat, ev)
+		}
 	}
 	c.mu.Unlock()
 	var does struct {
@@ -107,14 +120,27 @@ func (c *company) Do(req *transport.Request, res *transport.Result) {
 		replyAfter(req.Timeout)(res)
 		res.Status, res.Outcome, res.Code, res.Latency = 0, transport.Failed, transport.CodeTimeout, req.Timeout
 	case does.Status == 429:
-		res.Status, res.Outcome, res.Code, res.RetryAfter, res.HasRetryAfter = 429, transport.Failed, transport.CodeHTTPStatus, time.Minute, true
-		res.Headers = []byte("Retry-After: 60\n")
+		askForPause(res, time.Minute)
+	case pause > 0:
+		askForPause(res, (pause + time.Second - 1).Truncate(time.Second))
 	case chance < does.Fails, does.Refused != "" && strings.HasPrefix(req.URI, does.Refused):
 		res.Status, res.Outcome, res.Code = 500, transport.Failed, transport.CodeHTTPStatus
 	default:
 		replyAfter(does.Takes)(res)
 		res.Latency += does.Takes
 	}
+}
+
+func askForPause(res *transport.Result, d time.Duration) {
+	res.Status, res.Outcome, res.Code, res.RetryAfter, res.HasRetryAfter = 429, transport.Failed, transport.CodeHTTPStatus, d, true
+	res.Headers = fmt.Appendf(nil, "Retry-After: %.0f\n", d.Seconds())
+}
+
+// locked changes the handler or the chat.
+func (c *company) locked(fn func()) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	fn()
 }
 
 const (
@@ -208,6 +234,17 @@ func (c *company) messages() (texts []string) {
 	return texts
 }
 
+func (c *company) lagMessages() (texts []string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, ev := range c.chat {
+		if strings.HasPrefix(ev.Type, "deliveries.lag") {
+			texts = append(texts, ev.Text)
+		}
+	}
+	return texts
+}
+
 // An act is what a company does in one second of a scene.
 type act func(c *company, submit func(string, ...func(*Send)), second int)
 
@@ -259,13 +296,64 @@ func blockedBy(line func(*Send)) act {
 
 const once = 1 << 30
 
-var lateScenes = []struct {
+func together(acts ...act) act {
+	return func(c *company, submit func(string, ...func(*Send)), second int) {
+		for _, a := range acts {
+			a(c, submit, second)
+		}
+	}
+}
+
+// startingAt delays an act by so many seconds.
+func startingAt(start int, rest act) act {
+	return func(c *company, submit func(string, ...func(*Send)), second int) {
+		if second >= start {
+			rest(c, submit, second-start)
+		}
+	}
+}
+
+// repeated starts an act anew each so many seconds.
+func repeated(each int, rest act) act {
+	return func(c *company, submit func(string, ...func(*Send)), second int) { rest(c, submit, second%each) }
+}
+
+func downFor(seconds int) act {
+	return func(c *company, _ func(string, ...func(*Send)), second int) {
+		c.locked(func() { c.isDown = second < seconds })
+	}
+}
+
+// doing returns the act of one step in the first second.
+func doing(step func(*company)) act {
+	return func(c *company, _ func(string, ...func(*Send)), second int) {
+		if second == 0 {
+			step(c)
+		}
+	}
+}
+
+func asksForPause(d time.Duration) act {
+	return doing(func(c *company) { c.locked(func() { c.pausedUntil = time.Now().Add(d) }) })
+}
+
+// scheduleEachMinute creates or changes the company's schedule.
+func (c *company) scheduleEachMinute(run *Send) {
+	send, err := c.e.ScheduledSend(c.t.Context(), c.a, run, 0)
+	c.check(err)
+	_, _, err = c.e.Schedules().Update(c.t.Context(), c.a, "sync", true, func(s *ScheduleSettings) error { s.Send, s.Cron = send, "* * * * *"; return nil })
+	c.check(err)
+}
+
+type lateScene struct {
 	name string
 	ways []way
 	act  act
 	want string // a pattern for the steady warning, or "" if the company is healthy
-}{
-	{"one payment fails", allWays, among(fails, once), `^deliveries_overdue 1: .* has 1 late delivery. The oldest, hr_\w+, has failed \d+ times, last with HTTP 500\. \[harepost deliveries list --status pending --until 5m --destination `},
+}
+
+var lateScenes = []lateScene{
+	{"one payment fails", allWays, among(fails, once), `^deliveries_overdue 1: .* has 1 late delivery. The oldest, hr_\w+, has failed \d+ times, last with HTTP 500\. \[harepost deliveries list --status retrying --until 5m --destination `},
 	{"one payment is retried often", sendWays[:1], among(fails, once, func(s *Send) {
 		s.Policy.MaxAttempts, s.Policy.Jitter, s.Policy.MaxDelay = 1000, JitterNone, 15*time.Second
 	}), `1 late delivery`},
@@ -274,9 +362,9 @@ var lateScenes = []struct {
 	{"one kind times out", allWays, among(takes(time.Hour), 4), `late deliver.* timeout`},
 	{"a bad send blocks a queue", sendWays, blockedBy(inQueue), `late deliver.* HTTP 500`},
 	{"a bad send blocks a key", sendWays[:1], blockedBy(withKey), `late deliver.* HTTP 500`},
-	{"the rate is too low", allWays, afterLimit(DestinationChange{Rate: new(0.2)}, steady(2, works)), `late deliveries.* waits for the configured rate limit`},
-	{"the queue is too narrow", sendWays, steady(1, takes(10*time.Second), inQueue), `late deliveries.* waits .* queue`},
-	{"the handler is too slow", allWays, afterLimit(DestinationChange{Parallelism: new(1)}, steady(1, takes(10*time.Second))), `waits for the limit on concurrent attempts`},
+	{"the rate is too low", allWays, afterLimit(DestinationChange{Rate: new(0.2)}, steady(2, works)), `late deliveries.* waits for the configured rate limit. \[harepost destinations set --rate \d+ `},
+	{"the queue is too narrow", sendWays, steady(1, takes(10*time.Second), inQueue), `late deliveries.* waits .* queue jobs. \[harepost queues set --parallelism \d+ jobs\]`},
+	{"the handler is too slow", allWays, afterLimit(DestinationChange{Parallelism: new(1)}, steady(1, takes(10*time.Second))), `waits for the limit on concurrent attempts. \[harepost destinations set --parallelism \d+ `},
 	{"every second run fails", sendWays[:1], func(c *company, _ func(string, ...func(*Send)), second int) {
 		if second%60 != 0 {
 			return
@@ -285,10 +373,7 @@ var lateScenes = []struct {
 		// retries of several runs would at times open the breaker, which has messages of its own.
 		run := c.newSend([]string{fails, works}[second/60%2])
 		run.Policy.Jitter = JitterNone
-		send, err := c.e.ScheduledSend(c.t.Context(), c.a, run, 0)
-		c.check(err)
-		_, _, err = c.e.Schedules().Update(c.t.Context(), c.a, "sync", true, func(s *ScheduleSettings) error { s.Send, s.Cron = send, "* * * * *"; return nil })
-		c.check(err)
+		c.scheduleEachMinute(run)
 	}, `^(deliveries_overdue|destination_failing)`},
 	{"most customers reject one type", sendWays[:1], func(c *company, _ func(string, ...func(*Send)), second int) {
 		if second == 0 {
@@ -298,7 +383,11 @@ var lateScenes = []struct {
 		if second%10 == 0 {
 			c.publish("shop", []string{works, `{"refused":"/strict"}`, works}[second/10%3])
 		}
-	}, `^many_endpoints_failing \d+: Of 31 endpoints in use, 2\d are failing. At \d+ of them, \d+ deliveries are late. The oldest, hr_\w+, has failed 3 times`},
+	}, `^many_endpoints_failing \d+: .*2\d endpoints accept new messages, but \d+ late deliveries wait for their retries there. The oldest, hr_\w+, has failed 3 times`},
+	{"a quiet receiver is down", allWays, together(downFor(once), burst(1, works, func(s *Send) {
+		s.Policy.BaseDelay, s.Policy.Jitter = 3*time.Minute, JitterNone // too few attempts for the breaker's message
+	})), `^(destination|endpoint)_failing`},
+	{"a pause of an hour is asked for", allWays, together(asksForPause(time.Hour), burst(1, works)), `_failing .* It has asked for a pause of (1\.0 h|\d\d\.\d min) with Retry-After`},
 
 	{"2% fail at random", allWays, steady(3, `{"fails":0.02}`), ""},
 	{"10% fail at random", allWays, steady(3, `{"fails":0.1}`), ""},
@@ -343,59 +432,116 @@ var lateScenes = []struct {
 			c.publish("shop", []string{works, `{"refused":"/strict"}`}[second/10%2])
 		}
 	}, ""},
-	{"a deploy of 20 s", allWays, func(c *company, submit func(string, ...func(*Send)), second int) {
-		c.mu.Lock()
-		c.isDown = second >= 60 && second < 80
-		c.mu.Unlock()
-		steady(2, works)(c, submit, second)
+	{"a deploy of 20 s", allWays, together(startingAt(60, downFor(20)), steady(2, works)), ""},
+	{"a deploy of 30 s at a quiet receiver", allWays, together(startingAt(119, downFor(30)), repeated(60, burst(1, works))), ""},
+	{"a deploy of 30 s meets the only events", allWays, together(downFor(30), burst(8, works)), ""},
+	{"one pause of two minutes is asked for", allWays, together(asksForPause(2*time.Minute), burst(1, works)), ""},
+	{"one pause of 12 minutes is asked for", sendWays, together(asksForPause(12*time.Minute), burst(1, works)), ""},
+	{"one URL is asked to wait", sendWays, func(c *company, submit func(string, ...func(*Send)), second int) {
+		among(`{"status":429}`, once, func(s *Send) { s.Target = targetOf(c.t, clinicHost+"/search") })(c, submit, second)
 	}, ""},
+	{"every run takes 200 s", sendWays[:1], doing(func(c *company) {
+		run := c.newSend(takes(200 * time.Second))
+		asLongJob(run)
+		c.scheduleEachMinute(run)
+	}), "only schedule_missed"}, // the restart waits minutes for the running attempts
+	{"a replay drains through a rate limit", sendWays[:1], together(
+		downFor(5), burst(400, works, func(s *Send) { s.ExpiresAt = time.Now().Add(2 * time.Second) }), repeated(10, burst(1, works)),
+		startingAt(60, afterLimit(DestinationChange{Rate: new(0.5)}, doing(func(c *company) {
+			must.Equal(c.t, "dead letters before the replay", c.conditionsOf(condition.DeadLetters)[0].Count, 400)
+			_, err := c.e.StartJob(c.t.Context(), c.a, JobReplay, Filter{}, 0)
+			c.check(err)
+		}))),
+	), "only dead_letters"},
+	{"a job in two batches", allWays, afterLimit(DestinationChange{Rate: new(0.5)}, together(burst(250, works), startingAt(330, burst(250, works)))), ""},
+	{"five slow jobs in a queue, beside another", sendWays, together(
+		burst(5, takes(200*time.Second), inQueue, asLongJob), startingAt(310, burst(1, takes(200*time.Second), asLongJob)),
+	), ""},
+	{"a burst drains at a parallelism", allWays, afterLimit(DestinationChange{Parallelism: new(2)}, burst(400, takes(5*time.Second))), ""},
+	{"a burst drains between short pauses", sendWays, together(repeated(3, asksForPause(time.Second)), burst(600, takes(time.Second), func(s *Send) { s.Policy.MaxAttempts = 1000 })), ""},
 }
 
-// Each scene lasts 14 minutes, with a restart or a failover after 9. A failure must have its warning from
-// minute 7 on, except while the new leader watches it anew, and one message in the chat.
+// A timetable has the seconds of a scene at which something happens.
+type timetable struct{ warned, interrupted, warnedAgain, end int }
+
+// play runs a scene. A failure must have its warning from the second warned on, except while a new leader
+// watches it anew, and one message in the chat. A healthy company must have neither.
+func (c *company) play(scene lateScene, way way, at timetable) {
+	submit, want := way.open(c), regexp.MustCompile(scene.want)
+	only, isHealthy := strings.CutPrefix(scene.want, "only ")
+	isHealthy = isHealthy || scene.want == ""
+	for second := range at.end {
+		if second == at.interrupted {
+			c.interrupt()
+		}
+		scene.act(c, submit, second)
+		letPass(time.Second)
+		if second%5 != 0 {
+			continue
+		}
+		var lines []string
+		for _, w := range c.warnings() {
+			if w.Kind.Name != only {
+				lines = append(lines, fmt.Sprintf("%s %d: %s [%s]", w.Kind.Name, w.Count, w.Cause, w.Command))
+			}
+		}
+		isDue := !isHealthy && (second >= at.warned && second < at.interrupted || second >= at.warnedAgain)
+		if isHealthy && len(lines) > 0 || isDue && !slices.ContainsFunc(lines, want.MatchString) {
+			c.t.Fatalf("after %d s, the warnings are %q", second, lines)
+		}
+		if texts := c.messages(); only == "" && len(texts) > 0 || isDue && len(texts) != 1 {
+			c.t.Fatalf("after %d s, the chat has %q", second, texts)
+		}
+		if texts := c.lagMessages(); isHealthy && len(texts) > 0 {
+			c.t.Fatalf("after %d s, the chat has %q", second, texts)
+		}
+	}
+}
+
+// Each scene lasts 14 minutes. It has a restart or a failover after 9, or follows an idle hour.
 func TestLateWorkIsReportedWhateverItsCause(t *testing.T) {
 	t.Parallel()
-	const warned, interrupted, warnedAgain, end = 7 * 60, 9 * 60, 12 * 60, 14 * 60
 	for i, scene := range lateScenes {
 		for j, way := range scene.ways {
-			for k, event := range []string{"restart", "failover"} {
-				if testing.Short() && (j != i%len(scene.ways) || k != i%2) {
+			for k, event := range []string{"restart", "failover", "idle"} {
+				isChosenWay := j == i%len(scene.ways)
+				if testing.Short() && (!isChosenWay || k != i%2) || event == "idle" && !isChosenWay {
 					continue
 				}
 				t.Run(scene.name+"/"+way.name+"/"+event, func(t *testing.T) {
 					t.Parallel()
 					simulate(t, func(t *testing.T) {
 						c := newCompany(t, event == "failover")
-						submit, want := way.open(c), regexp.MustCompile(scene.want)
-						only, isHealthy := strings.CutPrefix(scene.want, "only ")
-						isHealthy = isHealthy || scene.want == ""
-						for second := range end {
-							if second == interrupted {
-								c.interrupt()
-							}
-							scene.act(c, submit, second)
-							letPass(time.Second)
-							if second%5 != 0 {
-								continue
-							}
-							var lines []string
-							for _, w := range c.warnings() {
-								if w.Kind.Name != only {
-									lines = append(lines, fmt.Sprintf("%s %d: %s [%s]", w.Kind.Name, w.Count, w.Cause, w.Command))
-								}
-							}
-							isDue := !isHealthy && (second >= warned && second < interrupted || second >= warnedAgain)
-							if isHealthy && len(lines) > 0 || isDue && !slices.ContainsFunc(lines, want.MatchString) {
-								t.Fatalf("after %d s, the warnings are %q", second, lines)
-							}
-							if texts := c.messages(); only == "" && len(texts) > 0 || isDue && len(texts) != 1 {
-								t.Fatalf("after %d s, the chat has %q", second, texts)
-							}
+						if event == "idle" {
+							c.interrupt = func() {}
+							letPass(time.Hour)
 						}
+						c.play(scene, way, timetable{warned: 7 * 60, interrupted: 9 * 60, warnedAgain: 12*60 + 30, end: 14 * 60})
 					})
 				})
 			}
 		}
+	}
+}
+
+func TestLongBacklogsAreReportedOnlyIfTheyKeepGrowing(t *testing.T) {
+	t.Parallel()
+	slowly := DestinationChange{Rate: new(0.1)}
+	for _, scene := range []lateScene{
+		{"a burst", sendWays, afterLimit(slowly, burst(360, works)), ""},
+		{"a burst that takes two minutes to arrive", sendWays, afterLimit(slowly, together(
+			burst(100, works), startingAt(60, burst(100, works)), startingAt(120, burst(100, works)), startingAt(20*60, burst(200, works)),
+		)), ""},
+		{"a queue", sendWays, burst(18, takes(200*time.Second), inQueue, asLongJob), ""},
+		{"too large a batch each five minutes", sendWays, afterLimit(slowly, repeated(300, burst(50, works))), "configured rate limit"},
+		{"too many jobs for a queue", sendWays, repeated(130, burst(1, takes(290*time.Second), inQueue, asLongJob)), "queues set"},
+	} {
+		t.Run(scene.name, func(t *testing.T) {
+			t.Parallel()
+			simulate(t, func(t *testing.T) {
+				newCompany(t, false).play(scene, asSend, timetable{warned: 38 * 60, interrupted: once, warnedAgain: once, end: 62 * 60})
+			})
+		})
 	}
 }
 
@@ -420,7 +566,7 @@ func TestEndOfAnIncidentIsToldTruly(t *testing.T) {
 		run(60, true)
 		run(120, false)
 		texts, pending := c.messages(), c.e.state().PendingOf(c.a)
-		ended := fmt.Sprintf(`^Ended: the warning "Failing" about 127.0.0.1:9 of Payments. %d deliveries wait now. .*--keep-retries`, pending)
+		ended := fmt.Sprintf(`^Ended: the warning "Failing" about 127.0.0.1:9 of Payments. %d deliveries wait now. .*--keep-retries --status retrying --account-id acc_\w+ --destination flow:ep_`, pending)
 		for i, want := range []string{"^Warning: ", "^Warning: ", "^Recovered: .* accepts deliveries again. \\d+ deliveries wait now", ended} {
 			if len(texts) != 4 || !regexp.MustCompile(want).MatchString(texts[i]) {
 				t.Fatalf("message %d of %q does not match %s", i, texts, want)

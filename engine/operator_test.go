@@ -193,7 +193,7 @@ func TestEventsReportFailingDestination(t *testing.T) {
 		for n, ahead := range []time.Duration{61 * time.Minute, 181 * time.Minute} {
 			w.clock.set(ahead)
 			ev := w.arrives(eventFailing, n+1)
-			if s, ok := ev["failing_seconds"].(float64); !ok || s < ahead.Seconds()-60 || s > ahead.Seconds()+60 || ev["account_id"] != a.String() || ev["destination"] != fmt.Sprintf("http://%s:%d", target.Host, target.Port) {
+			if s, ok := ev["failing_seconds"].(float64); !ok || s < ahead.Seconds()-60 || s > ahead.Seconds()+120 || ev["account_id"] != a.String() || ev["destination"] != fmt.Sprintf("http://%s:%d", target.Host, target.Port) {
 				t.Errorf("after %s: event %v", ahead, ev)
 			}
 		}

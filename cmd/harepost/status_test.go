@@ -75,6 +75,34 @@ func TestStatusShowsOperatorEveryAccountsTroubleWithCommandsThatWork(t *testing.
 	}
 }
 
+func TestRunWarnsOfDelayedSendsBeforeItAsks(t *testing.T) {
+	s := openShop(t)
+	s.run("send "+s.targetURL+" --label reminder --delay 24h", exit.OK)
+	s.run("deliveries run --label reminder", exit.Usage, "1 of the deliveries has not been tried and is not due yet", "This would run 1 delivery")
+}
+
+func TestEmptyReplayAdvisesARunWithItsOwnFilter(t *testing.T) {
+	s := openShop(t)
+	s.run("send "+s.targetURL+" --label orders --base-delay 1m --jitter none", exit.OK)
+	cmdtest.Eventually(t, "retrying", func() string { return s.run("deliveries list --label orders", exit.OK) })
+	const filter = "--label orders --since 2026-01-01T00:00:00Z"
+	s.run("dead-letters replay --yes "+filter, exit.OK, "`harepost deliveries run --keep-retries --status retrying "+filter+"`")
+}
+
+func TestPausedPathResumesByItsListedName(t *testing.T) {
+	s := openShop(t)
+	const host = "https://api.example.com:443"
+	for _, path := range []string{"/orders", "/"} {
+		s.run("destinations pause "+host+" --path "+path, exit.OK)
+		s.run("destinations resume "+host, exit.OK, host+path+" stays paused")
+		s.run("destinations list --state paused", exit.OK, host+path)
+		s.run("destinations resume "+host+path, exit.OK)
+		if out := s.run("destinations list --state paused", exit.OK); strings.Contains(out, host) {
+			t.Errorf("%s is still paused:\n%s", path, out)
+		}
+	}
+}
+
 func TestWaitingSendPointsToItsOrder(t *testing.T) {
 	s := openShop(t)
 	first := s.id("send " + s.targetURL + " --ordering-key cart --delay 1h")

@@ -9,6 +9,7 @@ import (
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/internal/stored/protocol"
 	"github.com/harepost/harepost/engine/job"
 	"github.com/harepost/harepost/engine/state/internal/keys"
 	"github.com/harepost/harepost/engine/wire"
@@ -67,7 +68,11 @@ func (ap *applier) amend(b *writeBatch, cmd *command.Amend, c *command.Control, 
 		next.Due = min(next.Due, was.Due)
 	}
 	hasMoved := m.From != 0 && m.From != was.Due
-	wouldDelayResend := m.From == 0 && m.Due > c.At && w.Resends.Waiting > 0
+	postpones := m.From == 0 && m.Due > c.At
+	if postpones && w.Resends.ByChange && ap.stamp.Version >= protocol.Release0_8 {
+		w.Resends = delivery.Resends{Made: w.Resends.Made, Due: w.Resends.Due} // withdraws the additional attempt
+	}
+	wouldDelayResend := postpones && w.Resends.Waiting > 0
 	if hasMoved || wouldDelayResend {
 		return false, nil // its next attempt has changed since the leader read it
 	}

@@ -174,7 +174,7 @@ var (
 	RetriesWaiting = declare(Kind{"retries_waiting", Notice, Account, false, "destination", "Backlog waits",
 		"Retry them now, or let them wait for their planned retries."})
 	DeliveriesOverdue = declare(Kind{"deliveries_overdue", Warning, Account, false, "destination", "Deliveries overdue",
-		"If they keep failing, repair the receiver, and then use `harepost deliveries run --keep-retries`. If they wait for a limit, raise it."})
+		"Remove what they wait for, or make the receiver faster."})
 	OrderBlocked = declare(Kind{"order_blocked", Warning, Account, false, "order", "Order blocked",
 		"Repair the receiver and replay the failed delivery, or purge it to let the others go."})
 	DeadLetters = declare(Kind{"dead_letters", Warning, Account, false, "dead_letters", "Dead letters",

@@ -64,7 +64,7 @@ type stepView struct {
 
 // Show returns c as the caller of a scope sees it. accountID is the text of the subject's account.
 func (c *Condition) Show(scope *Scope, accountID string) View {
-	s, command := &c.Subject, c.Command
+	s, command, advice := &c.Subject, c.Command, c.adviceFor(scope)
 	isOfAccount := s.Account != 0 && c.Kind.Audience != OperatorOnly && c.Kind.Audience != Affected
 	if scope.Portal { // a customer has no command line
 		command = ""
@@ -74,11 +74,12 @@ func (c *Condition) Show(scope *Scope, accountID string) View {
 		if found {
 			command += " -- " + rest
 		}
+		advice = strings.Replace(advice, " --destination ", " --account-id "+accountID+" --destination ", 1) // in its own command
 	}
 	v := View{
 		ID: c.ID(), Kind: c.Kind.Name, Severity: c.Severity(), Owner: c.Owner(), Title: c.Kind.Title,
 		Since: c.Since, Count: c.Count, Cause: c.Cause, CauseID: c.causeID,
-		Subject: subjectView{Type: s.Type, ID: orNull(s.ID), Node: orNull(s.Node)}, NextStep: stepView{c.adviceFor(scope), orNull(command)},
+		Subject: subjectView{Type: s.Type, ID: orNull(s.ID), Node: orNull(s.Node)}, NextStep: stepView{advice, orNull(command)},
 	}
 	if c.Kind.Audience == Affected && !scope.Operator { // the cause may name the operator's hosts
 		v.Cause = "The " + string(s.Type) + " " + s.ID + " needs the operator's attention."

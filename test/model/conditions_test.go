@@ -49,9 +49,15 @@ func (h *health) note(a attempt, counts bool) {
 func (h *health) forget() { h.fails, h.mayFail = false, !h.failedAt.IsZero() }
 
 // isLasting reports whether the failures are more than those of a healthy receiver.
-func (h *health) isLasting() bool {
+func (h *health) isLasting(hasPending bool) bool {
+	if hasPending { // a retry may still decide
+		return h.fails && h.failedAt.Sub(h.failsSince) > passingFailure+maxAttemptTime
+	}
 	return h.fails && time.Since(h.failsSince) > passingFailure+time.Second
 }
+
+// maxAttemptTime covers an attempt that the ledger dates by its end, and the server by its start.
+const maxAttemptTime = 31 * time.Second
 
 // An expectation is the ledger's list of conditions, each as its severity, kind and subject.
 type expectation struct {
@@ -91,7 +97,7 @@ func (w *world) expectConditions() (x expectation) {
 		name, idle := "https://"+h.name+":443", time.Since(h.health.failedAt)
 		hasPending := w.count(func(d *entry) bool { return d.host == h && d.pending() }) > 0
 		mayFail := h.health.mayFail && (hasPending || leapt || idle < idleFailure+time.Second)
-		x.add(!leapt && h.health.isLasting() && idle < idleFailure-time.Second, mayFail, "warning destination_failing", name)
+		x.add(!leapt && h.health.isLasting(hasPending) && idle < idleFailure-time.Second, mayFail, "warning destination_failing", name)
 		x.add(false, hasPending && !h.health.failedAt.IsZero(), "notice destination_throttled", name)
 	}
 	for _, e := range w.endpoints {
@@ -104,7 +110,7 @@ func (w *world) expectConditions() (x expectation) {
 		x.add(e.blocker() != nil, false, "customer's endpoint_blocked", e.id)
 		x.add(e.disabledByServer && !leapt, e.disabledByServer, "customer's endpoint_disabled", e.id)
 		if h := &e.health; !e.disabled && !e.paused && e.blocker() == nil {
-			isDown := !leapt && h.isLasting() && (h.refused || h.succeededAt.IsZero())
+			isDown := !leapt && h.isLasting(hasPending) && (h.refused || h.succeededAt.IsZero())
 			x.add(isDown, h.mayFail || leapt && !h.failedAt.IsZero(), "customer's endpoint_failing", e.id)
 			startsSlowly := time.Since(e.resumedAt) < time.Minute // with a backlog that the pause has made late
 			x.add(false, (h.mayFail || startsSlowly) && hasPending, "customer's destination_throttled", "flow:"+e.id)

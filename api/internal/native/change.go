@@ -12,6 +12,7 @@ import (
 	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/internal/phrase"
 )
 
 // runDelivery handles POST /v1/deliveries/{id}/run, and returns 202 with the delivery.
@@ -75,6 +76,10 @@ func (h *Handlers) changeDeliveries(c *web.Call) error {
 		n, err := h.Engine.CountChanges(h.Context, c.Account, k.filter.Filter, change)
 		if err != nil {
 			return err
+		}
+		if n.Early > 0 {
+			warnings.Warn(phrase.Plural(n.Early, "of the deliveries has not been tried and is", "of the deliveries have not been tried and are") +
+				" not due yet: to leave delayed sends as they are, select only the status retrying")
 		}
 		return jsonenc.RespondLine(c.HTTP, fasthttp.StatusOK, changeCountJSON{true, n.Matched, n.Skipped, n.Reason}, warnings)
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"math"
+	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -102,17 +103,29 @@ func destinationParameter(q *engine.DestinationQuery, name, value string) (known
 // maxPageWithURLs is the maximum page size when each destination's URLs are listed too.
 const maxPageWithURLs = 25
 
+// urlName matches the name under which one URL is listed. A lone slash stands for the whole host, and /*
+// for the URLs that have no settings of their own.
+var urlName = regexp.MustCompile(`^(https?://[^/]+)(/[^?#*]+)$`)
+
 // parseRef returns the destination, or the URL within it, that the request names.
 func parseRef(c *web.Call, w *jsondec.Warnings) (ref engine.DestinationRef, err error) {
-	if ref, err = parseDestination(c.PathValue("host")); err != nil {
+	name, path := pasted.Trim(c.PathValue("host")), ""
+	if parts := urlName.FindStringSubmatch(name); parts != nil {
+		name, path = parts[1], parts[2]
+	}
+	if ref, err = parseDestination(name); err != nil {
 		return ref, err
 	}
+	ref.Path = path
 	for k, v := range c.HTTP.QueryArgs().All() {
 		value := string(v)
 		switch string(k) {
 		case "path":
 			if !strings.HasPrefix(value, "/") || strings.ContainsAny(value, "?#") || ref.FlowKey != "" {
 				return ref, problem.RefusedValue("path", value, "it must begin with / and have no query, and a flow has none")
+			}
+			if path != "" && path != value {
+				return ref, problem.RefusedValue("path", value, "the destination's name has another path: give only one")
 			}
 			ref.Path = value
 		case "urls":
@@ -176,6 +189,20 @@ func (h *Handlers) changeDestinations(c *web.Call, change engine.DestinationChan
 	ref, err := parseRef(c, w)
 	if err != nil {
 		return err
+	}
+	var pausedURLs []engine.Destination
+	if change.Paused != nil && !*change.Paused && ref.Host != "" && ref.Path == "" {
+		pausedURLs, _, err = h.Engine.Destinations(h.Context, c.Account, engine.DestinationQuery{State: engine.PausedDestination, Host: ref.Host, Limit: maxPageWithURLs})
+		if err != nil {
+			return err
+		}
+	}
+	for _, paused := range pausedURLs {
+		if paused.Name.IsURL() && paused.Name.Text == c.PathValue("host") { // the name of the root, as it is listed
+			ref.Path = "/"
+		} else if paused.Name.IsURL() && (ref.Port == 0 || ref.Port == paused.Name.Port()) {
+			w.Warn(paused.Name.Text + " stays paused until you resume it too")
+		}
 	}
 	list, err := h.Engine.ChangeDestinations(c.Context, c.Account, ref, change)
 	if err != nil {

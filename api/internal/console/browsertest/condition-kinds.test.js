@@ -85,6 +85,23 @@ test("the overview shows every kind, with a link to its subject, until it is cle
   }
 });
 
+test("late deliveries lead to their limit, and offer a retry only if they fail", async (t) => {
+  const page = await openConsole(t, server, server.key);
+  const set = await intercept(page);
+  const late = conditionOf(kinds.find(({ kind }) => kind === "deliveries_overdue"));
+  for (const [command, target] of [
+    ["queues set --parallelism 4 jobs --account-id acc_1", /\/queues\?.*name=jobs/],
+    ["destinations set --rate 4 https://example.com:443", /\/destinations\/detail\?/],
+    ["deliveries list --status retrying --until 5m --destination https://example.com:443"],
+  ]) {
+    set([{ ...late, next_step: { text: "Act.", command: `harepost ${command}` } }]);
+    await reload(page);
+    const box = await unfold(page.locator(".condition"));
+    assert.equal(await box.getByRole("button", { name: "Retry now" }).count(), target ? 0 : 1, command);
+    if (target) assert.match(await box.getByRole("link", { name: "Raise the limit" }).getAttribute("href"), target);
+  }
+});
+
 for (const [name, open, inFull] of [
   ["list of customers", (t) => openConsole(t, server, server.key, "/apps")],
   ["list of destinations", (t) => openConsole(t, server, server.key, "/destinations")],

@@ -36,13 +36,14 @@ type deadLettersReplayCmd struct {
 	remote.AccountFlags `embed:""`
 	filterFlags         `embed:"" set:"statuses=dead_letter, rejected"`
 	bulkFlags           `embed:""`
+	Yes                 bool `name:"yes" short:"y" help:"Skip the confirmation prompt, which only a replay without a filter has, on a terminal."`
 	DryRun              bool `name:"dry-run" help:"Only count the matching deliveries."`
 }
 
 // Run replays the matching dead letters. With neither a filter nor --all it asks for confirmation,
 // but only on a terminal: existing scripts rely on there being no prompt.
 func (c *deadLettersReplayCmd) Run(sh *terminal.Shell, api *remote.Session) error {
-	confirmed := c.All || c.filterFlags != filterFlags{} || !terminal.IsTerminal(sh.In) || !terminal.IsTerminal(sh.Err)
+	confirmed := c.Yes || c.All || c.filterFlags != filterFlags{} || !terminal.IsTerminal(sh.In) || !terminal.IsTerminal(sh.Err)
 	return c.run(sh, api, c.filterFlags, operation{
 		verb: "replay", past: "replayed", confirmation: confirmFlags{Yes: confirmed, DryRun: c.DryRun}, call: api.StartReplay,
 		whenEmpty: func(work client.Bulk) { c.suggestRun(sh, api, work) },
@@ -56,10 +57,9 @@ func (c *deadLettersReplayCmd) suggestRun(sh *terminal.Shell, api *remote.Sessio
 	if err != nil || *counted.Matched == 0 { // it is only a hint
 		return
 	}
-	text := "`harepost deliveries run --keep-retries --status retrying" + c.AccountFlag() + "`"
-	if c.filterFlags != (filterFlags{Status: c.Status}) {
-		text += " with the same filter"
-	}
+	retrying := c.filterFlags
+	retrying.Status = "retrying"
+	text := "`harepost deliveries run --keep-retries" + retrying.asArguments(time.Now()) + c.AccountFlag() + "`"
 	fmt.Fprintf(sh.Err, "No dead letter matches, but %s still retrying. To retry now, run %s.\n", terminal.Plural(*counted.Matched, "delivery is", "deliveries are"), text)
 }
 

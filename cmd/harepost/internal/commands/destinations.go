@@ -205,7 +205,7 @@ func numberText(n float64) string { return strconv.FormatFloat(n, 'f', -1, 64) }
 // destinationFlags holds the flags of commands that act on one destination.
 type destinationFlags struct {
 	accountOrAdminFlags `embed:""`
-	Destination         string `arg:"" names:"destination" help:"A host, host:port or scheme://host:port, flow:KEY, or an endpoint's id."`
+	Destination         string `arg:"" names:"destination" help:"A host, host:port or scheme://host:port, a listed URL, flow:KEY, or an endpoint's id."`
 	Path                string `name:"path" placeholder:"/PATH" help:"Act only on the URL with this path (no query string)."`
 }
 
@@ -230,6 +230,7 @@ func (n destinationFlags) name() string { return strings.TrimSuffix(n.Destinatio
 
 // printMatches prints the destinations that a name stands for.
 func printMatches(sh *terminal.Shell, page client.DestinationPage) {
+	view.Warn(sh, page.Warnings...)
 	for i := range page.Data {
 		printDestination(sh.Out, &page.Data[i], time.Now())
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"reflect"
 	"time"
 
 	"github.com/harepost/harepost/client"
@@ -12,6 +13,7 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 	"github.com/harepost/harepost/cmd/harepost/internal/view"
 	"github.com/harepost/harepost/internal/apicall"
+	"github.com/harepost/harepost/internal/phrase"
 )
 
 // filterFlags select the deliveries that match all given flags. The embedding struct sets
@@ -48,6 +50,20 @@ func (f filterFlags) filter(now time.Time) client.Filter {
 		App: string(f.App), Endpoint: string(f.Endpoint), EventType: string(f.EventType),
 		Queue: string(f.Queue), ScheduleID: string(f.ScheduleID), CallbackOf: string(f.CallbackOf), KeyID: string(f.KeyID),
 	}
+}
+
+// asArguments returns the flags that are set, each after a space, for a command that the user can paste.
+func (f filterFlags) asArguments(now time.Time) (text string) {
+	for field, value := range reflect.ValueOf(f).Fields() {
+		argument := value.String()
+		if moment, ok := reflect.TypeAssert[flagvalue.Moment](value); ok {
+			argument = moment.Ago(now).UTC().Format(time.RFC3339)
+		}
+		if !value.IsZero() {
+			text += " --" + field.Tag.Get("name") + " " + phrase.Word(argument)
+		}
+	}
+	return text
 }
 
 // listFlags holds the flags of commands that list deliveries.

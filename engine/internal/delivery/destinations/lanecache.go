@@ -36,6 +36,8 @@ type LaneError struct {
 	Detail     string    // why there was no response; empty if there was one
 	HTTPStatus int       // 0: no response
 	At         time.Time // when it ended
+
+	hasRetryAfter bool
 }
 
 // learn caches a lane's name. It decodes record, a delivery of that lane, only on a cache miss.
@@ -69,6 +71,7 @@ func (m *laneCache) failed(l state.Lane, name func() lane.Name, a *delivery.Atte
 		last.Detail = detail
 	}
 	last.HTTPStatus, last.At = a.HTTPStatus, a.CreatedAt
+	last.hasRetryAfter = a.ResponseHeader("Retry-After") != ""
 	m.current.errors[l] = last
 }
 

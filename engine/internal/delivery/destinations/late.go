@@ -17,7 +17,8 @@ import (
 // every burst and every short deploy, so a lane gets a warning only if one of two tests finds trouble:
 //
 //   - Tried: its late deliveries that keep failing outnumber what its random failures explain.
-//   - Untried: a late delivery has not started, and the backlog has not shrunk in trendTime.
+//   - Untried: a late delivery has not started, and the backlog keeps growing. Unless it waits at a
+//     limit, it is enough that the backlog has not shrunk in trendTime.
 //
 // The warning ends when nothing is late, or neither test has found trouble for calmTime.
 const (
@@ -36,9 +37,6 @@ const (
 
 	// countingTime is how long a new leader counts attempts before it trusts their share of failures.
 	countingTime = 30 * time.Second
-
-	// backlogInterval is the minimum time between two remembered backlogs of a lane.
-	backlogInterval = 20 * time.Second
 )
 
 // Late describes a lane that has the condition deliveries_overdue.
@@ -48,6 +46,7 @@ type Late struct {
 	App       fanout.ID
 	IsFailing bool   // the tried test has raised it
 	Oldest    string // a sentence about the oldest late delivery
+	EventType string // of that delivery, if it is a message that keeps failing
 }
 
 // LateLanes returns the lanes of an account that the last scan has found late. The caller must not change them.
@@ -97,7 +96,7 @@ func (r *Reporter) ownerOf(l state.Lane) laneOwner {
 
 // A lateWatch follows a lane with a backlog from scan to scan.
 type lateWatch struct {
-	backlogs []backlogAt // oldest first
+	trend backlogTrend
 
 	flight      state.Position // the oldest late attempt that was in flight
 	flightSince time.Time
@@ -105,23 +104,6 @@ type lateWatch struct {
 	troubleAt time.Time // when either test last found trouble
 	failingAt time.Time // when the tried test last did
 	warning   *Late     // nil if the lane has none
-}
-
-type backlogAt struct{ unixMilli, deliveries int64 }
-
-// noteBacklog returns by how much the backlog has grown in trendTime, if that is known.
-func (w *lateWatch) noteBacklog(n int64, now time.Time) (growth int64, isKnown bool) {
-	age := func(i int) time.Duration { return now.Sub(time.UnixMilli(w.backlogs[i].unixMilli)) }
-	if len(w.backlogs) > 0 && age(len(w.backlogs)-1) < 0 { // the clock was set back
-		w.backlogs = nil
-	}
-	if len(w.backlogs) == 0 || age(len(w.backlogs)-1) >= backlogInterval {
-		w.backlogs = append(w.backlogs, backlogAt{now.UnixMilli(), n})
-	}
-	for len(w.backlogs) > 1 && age(1) >= trendTime {
-		w.backlogs = w.backlogs[1:]
-	}
-	return n - w.backlogs[0].deliveries, age(0) >= trendTime
 }
 
 // judgeAll updates the watches from the tallies, and publishes the late lanes.
@@ -175,7 +157,7 @@ func (r *Reporter) explainedLanes() map[laneName]bool {
 // one. Failure streaks come and go at a receiver that fails in part, and this warning would flap with them.
 func (s *lateScan) judge(l state.Lane, t *tally, w *lateWatch, explained map[laneName]bool) *Late {
 	now := s.core.TrustedNow()
-	growth, hasTrend := w.noteBacklog(t.backlog, now)
+	w.trend.note(t.backlog, t.untried.count > 0, now)
 	hasCandidates := t.tried.count+t.untried.count > 0
 	if !hasCandidates || w.warning == nil && explained[laneName{uint64(l.Account), s.NameOf(l).String()}] {
 		return nil
@@ -184,7 +166,7 @@ func (s *lateScan) judge(l state.Lane, t *tally, w *lateWatch, explained map[lan
 	v, _ := s.inspect().Lane(l)
 	tried, untried := s.confirm(&t.tried, &v, now), s.confirm(&t.untried, &v, now)
 	isFailing := tried.count > 0 && now.Sub(s.watchedSince) >= countingTime && !tried.areExplainedByChance(&v, now)
-	isBackedUp := untried.count > 0 && hasTrend && (growth > 0 || growth == 0 && !untried.oldest.isAtLimit(now))
+	isBackedUp := untried.count > 0 && (w.trend.keepsGrowing() || w.trend.hasNotShrunk() && !untried.oldest.isAtLimit(&v, now))
 	hangs := w.noteFlight(&untried, now)
 	if isFailing {
 		w.failingAt = now
@@ -201,6 +183,7 @@ func (s *lateScan) judge(l state.Lane, t *tally, w *lateWatch, explained map[lan
 		return w.warning
 	}
 	late := s.describeLate(l, &t.owner, max(tried.count+untried.count, 1), example)
+	s.advise(late, example, &v, w.trend.growthPerSecond())
 	late.IsFailing = now.Sub(w.failingAt) < calmTime
 	if w.warning != nil {
 		late.Condition.Since = w.warning.Condition.Since

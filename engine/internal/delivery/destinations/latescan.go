@@ -76,10 +76,11 @@ type tally struct {
 // A lateScan is one pass over all pending deliveries.
 type lateScan struct {
 	*Reporter
-	ctx     context.Context
-	tallies map[state.Lane]*tally
-	sampled int // lanes
-	work    int // since the last pause, in keys
+	ctx      context.Context
+	tallies  map[state.Lane]*tally
+	inOrders map[state.Lane]int64 // becomes Service.dueInOrders
+	sampled  int                  // lanes
+	work     int                  // since the last pause, in keys
 }
 
 // LateTask returns the leader's task that finds late work.
@@ -90,6 +91,7 @@ func (r *Reporter) LateTask() runner.Task {
 func (r *Reporter) forgetLate() {
 	r.lateWatches, r.watchedSince = nil, time.Time{}
 	r.late.Store(nil)
+	r.dueInOrders.Store(nil)
 }
 
 func (r *Reporter) scanLate(ctx context.Context) error {
@@ -97,9 +99,10 @@ func (r *Reporter) scanLate(ctx context.Context) error {
 		r.forgetLate() // attempts wait, and other conditions say why
 		return nil
 	}
-	s := lateScan{Reporter: r, ctx: ctx, tallies: make(map[state.Lane]*tally)}
+	s := lateScan{Reporter: r, ctx: ctx, tallies: make(map[state.Lane]*tally), inOrders: make(map[state.Lane]int64)}
 	err := s.walk()
 	if err == nil {
+		r.dueInOrders.Store(new(s.inOrders))
 		err = s.judgeAll()
 	}
 	if err != nil {
@@ -147,10 +150,13 @@ func (s *lateScan) countPage(page []candidate, now time.Time) {
 		if isPaused {
 			continue
 		}
-		isUntried := c.Due <= lateBefore
-		if isUntried || c.Attempt == 1 && c.Due <= now.UnixMilli() || c.isBehindHead() {
+		if c.Due <= now.UnixMilli() || c.isBehindHead() {
 			t.backlog++
 		}
+		if c.isBehindHead() {
+			s.inOrders[c.lane] = minNonZero(s.inOrders[c.lane], c.Due)
+		}
+		isUntried := c.Due <= lateBefore
 		isTried := c.Attempt >= minFailures && c.ID.UnixMilli() <= lateBefore && !c.isBehindHead()
 		if (isUntried || isTried) && t.tried.count+t.untried.count == 0 {
 			s.prepare(c.lane, t)

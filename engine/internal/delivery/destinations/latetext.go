@@ -15,11 +15,11 @@ func (s *lateScan) describeLate(l state.Lane, owner *laneOwner, count int64, old
 	late := &Late{Endpoint: owner.endpoint, App: owner.app, Oldest: "The oldest, " + oldest.ID.String() + ", " + s.describeCause(oldest) + "."}
 	late.Condition = condition.Condition{
 		Kind: condition.DeliveriesOverdue, Subject: subject, Since: oldest.since, Count: count, Receiver: owner.receiver,
-		Cause:   text + " has " + phrase.Plural(count, "late delivery", "late deliveries") + ". " + late.Oldest,
-		Command: condition.Command("deliveries list --status pending --until 5m --destination", subject.ID),
+		Cause: text + " has " + phrase.Plural(count, "late delivery", "late deliveries") + ". " + late.Oldest,
 	}
 	if oldest.cause == keepsFailing {
 		late.Condition.Code = oldest.row.Cause()
+		late.EventType = oldest.row.Message.EventType
 	}
 	return late
 }
@@ -29,8 +29,8 @@ func (r *Reporter) describeCause(f *finding) string {
 	switch f.cause {
 	case keepsFailing:
 		return f.row.describeFailures()
-	case behindHead:
-		return f.row.describeAsHead()
+	case behindHead, behindFailingHead:
+		return f.describeHead()
 	case atServerLimit:
 		limit, _ := r.describeServerLimit(r.serverTrend())
 		return "waits for " + limit
@@ -39,14 +39,14 @@ func (r *Reporter) describeCause(f *finding) string {
 }
 
 var causeTexts = map[cause]string{
-	isRunning:          "has an attempt that does not end",
-	isUnreadable:       "cannot be read",
-	behindFinishedHead: "waits for the earlier deliveries of its queue or ordering key",
-	atConcurrencyLimit: "waits for the limit on concurrent attempts",
-	atConfiguredRate:   "waits for the configured rate limit",
-	isThrottled:        "waits for automatic throttling",
-	atOpenBreaker:      "waits for the circuit breaker",
-	awaitsTurn:         "waits for its turn",
+	isRunning:               "has an attempt that does not end",
+	isUnreadable:            "cannot be read",
+	atConfiguredParallelism: "waits for the limit on concurrent attempts",
+	atConcurrencyLimit:      "waits for the limit on concurrent attempts",
+	atConfiguredRate:        "waits for the configured rate limit",
+	isThrottled:             "waits for automatic throttling",
+	atOpenBreaker:           "waits for the circuit breaker",
+	awaitsTurn:              "waits for its turn",
 }
 
 func (d *pendingRow) describeFailures() string {
@@ -60,11 +60,11 @@ func (d *pendingRow) describeFailures() string {
 	return "has failed with " + last
 }
 
-// describeAsHead returns the state of a delivery that waits behind d.
-func (d *pendingRow) describeAsHead() string {
-	text := "waits behind " + d.ID.String() + ", which has the same ordering key"
+func (f *finding) describeHead() string {
+	d := f.row
+	text := "waits behind " + f.head.ID.String() + ", which has the same ordering key"
 	if d.Queue != "" {
-		text = "waits behind " + d.ID.String() + ", which is first in the queue " + d.Queue
+		text = "waits behind " + f.head.ID.String() + ", which is first in the queue " + d.Queue
 	}
 	if len(d.failures()) > 0 {
 		text += " and " + d.describeFailures()

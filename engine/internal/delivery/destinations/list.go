@@ -155,14 +155,11 @@ func (s *Service) mayJoin(p *destinationPage, l state.Lane, v *scheduler.LaneVie
 	case q.State == PausedDestination && !s.isPaused(l),
 		q.State == BrokenDestination && v.Breaker == scheduler.Closed,
 		q.State == FailingDestination && v.FailingSince == 0,
-		q.State == WaitingDestination && !v.Waits,
+		q.State == WaitingDestination && s.oldestDue(l, v).IsZero(),
 		q.State == BehindDestination && s.behind(v) == nil:
 		return false
 	case q.ByPending && p.more:
-		d := Destination{Account: l.Account, ID: l.Destination, Pending: s.pending(l, v)}
-		if v.Waits {
-			d.OldestDue = schedbridge.WallTimeOrZero(v.OldestDue)
-		}
+		d := Destination{Account: l.Account, ID: l.Destination, Pending: s.pending(l, v), OldestDue: s.oldestDue(l, v)}
 		return p.compare(&d, &p.list[q.Limit-1]) < 0
 	case q.Host != "" || q.Prefix != "":
 		return q.selectsName(s.NameOf(l))
@@ -262,6 +259,22 @@ func (s *Service) pending(l state.Lane, v *scheduler.LaneView) int64 {
 	return int64(v.Young) + b.Pending + s.core.State().WaitingInOrders(private.Key{}, l)
 }
 
+// oldestDue returns Destination.OldestDue. The scheduler does not know the deliveries that wait in orders,
+// so their part is from the last scan for late work.
+func (s *Service) oldestDue(l state.Lane, v *scheduler.LaneView) time.Time {
+	var due scheduler.Time
+	if v.Waits {
+		due = v.OldestDue
+	}
+	if inOrders := s.dueInOrders.Load(); inOrders != nil && (*inOrders)[l] != 0 && s.core.State().WaitingInOrders(private.Key{}, l) > 0 {
+		due = minNonZero(due, scheduler.Time((*inOrders)[l]))
+	}
+	return schedbridge.WallTimeOrZero(due)
+}
+
+// minNonZero returns the lower of two values, of which zero means none.
+func minNonZero[T cmp.Ordered](x, y T) T { return min(cmp.Or(x, y), cmp.Or(y, x)) }
+
 // behind returns Destination.Behind, which the caller must not change.
 func (s *Service) behind(v *scheduler.LaneView) *Behind {
 	if scan := s.lastScan.Load(); scan != nil {
@@ -276,6 +289,7 @@ func (s *Service) behind(v *scheduler.LaneView) *Behind {
 func (s *Service) destination(l state.Lane, v *scheduler.LaneView) Destination {
 	d := s.fromView(l, v)
 	d.ID, d.Name, d.Pending = l.Destination, s.NameOf(l), s.pending(l, v)
+	d.OldestDue = s.oldestDue(l, v)
 	if set, ok := s.core.State().Directory().Setting(l); ok {
 		s.addSetting(&d, &set)
 	}

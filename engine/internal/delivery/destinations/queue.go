@@ -4,13 +4,16 @@ import (
 	"slices"
 	"time"
 
+	"github.com/harepost/harepost/engine/internal/delivery/schedbridge"
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/scheduler"
 )
 
 // A Queue describes the pending deliveries of a lane.
 type Queue struct {
-	Pending     int64     // as in Destination
+	Pending     int64 // as in Destination
+	InFlight    int
+	FailedAt    time.Time // when an attempt has last failed on this node
 	Late        int64     // see Late
 	Paused      bool      // the lane is paused, or its account suspended
 	NextAttempt time.Time // the earliest start of the next attempt; zero if it is paused or none waits
@@ -21,12 +24,12 @@ type Queue struct {
 func (s *Service) Queue(l state.Lane) Queue {
 	v, _ := s.inspect().Lane(l)
 	d := s.destination(l, &v)
-	q := Queue{Pending: d.Pending, Paused: d.Paused || v.Waits && v.Reason == scheduler.Suspended, WaitingFor: d.WaitingFor}
+	q := Queue{Pending: d.Pending, InFlight: d.InFlight, FailedAt: d.LastError.At, Paused: d.Paused || v.Waits && v.Reason == scheduler.Suspended, WaitingFor: d.WaitingFor}
 	if late := s.LateLanes(l.Account)[l]; late != nil && !q.Paused {
 		q.Late = min(late.Condition.Count, q.Pending)
 	}
 	if v.Waits && !q.Paused {
-		q.NextAttempt = slices.MaxFunc([]time.Time{s.core.Timestamp(), d.OldestDue, d.ProbeAt, d.RetryAfterUntil}, time.Time.Compare)
+		q.NextAttempt = slices.MaxFunc([]time.Time{s.core.Timestamp(), schedbridge.WallTimeOrZero(v.OldestDue), d.ProbeAt, d.RetryAfterUntil}, time.Time.Compare)
 		if end := d.QuotaSince.Add(d.Quota.Period); d.QuotaUsed >= d.Quota.Limit && end.After(q.NextAttempt) {
 			q.NextAttempt = end
 		}

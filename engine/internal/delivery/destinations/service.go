@@ -25,7 +25,10 @@ type Service struct {
 	lanes    laneCache
 	urls     laneCache                // by account and Target.URLHash
 	lastScan atomic.Pointer[laneScan] // lets a scrape take constant time
-	late     atomic.Pointer[map[account.ID]map[state.Lane]*Late]
+
+	// The results of the scan for late work.
+	late        atomic.Pointer[map[account.ID]map[state.Lane]*Late]
+	dueInOrders atomic.Pointer[map[state.Lane]int64] // the earliest due time behind the head of an order
 
 	scanning  sync.Mutex                   // guards the fields below
 	watches   map[scheduler.LaneKey]*watch // each has had an attempt in flight lately, which bounds them

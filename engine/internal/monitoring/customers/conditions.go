@@ -9,6 +9,7 @@ import (
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/engine/internal/delivery/destinations"
 	"github.com/harepost/harepost/engine/internal/objects/catalog"
 	"github.com/harepost/harepost/engine/internal/stored/inorder"
 	"github.com/harepost/harepost/engine/internal/stored/record"
@@ -24,14 +25,16 @@ import (
 	"github.com/harepost/harepost/internal/polling"
 )
 
-// passingFailure is how long failures raise no condition, because a healthy receiver fails single attempts.
-const passingFailure = time.Minute
-
-// mayPass reports whether a failing endpoint has just had a success, or an early retry may mend its first failure.
-func mayPass(h *customer.Health, now time.Time) bool {
-	end := h.FailingSince.Add(passingFailure)
-	return now.Sub(h.LastSuccess) < passingFailure ||
-		now.Before(end) && h.Waiting > 0 && h.NextAttempt.Before(end)
+// judge applies the rule for failing receivers to an endpoint's health.
+func (s *Service) judge(a account.ID, endpoint fanout.ID, h *customer.Health, now time.Time) destinations.Verdict {
+	if h.State != customer.Failing {
+		return destinations.Verdict{}
+	}
+	f := destinations.Failures{First: h.FailingSince, Last: now, LastSuccess: h.LastSuccess}
+	if h.Cause != nil { // otherwise retention has dropped the attempts
+		f.Last, f.HTTPStatus = h.Cause.At, h.Cause.HTTPStatus
+	}
+	return s.destinations.Judge(laneOf(a, endpoint), f, now)
 }
 
 // ReportEndpoints is the condition.Reporter of endpoints, including those for operational webhooks.
@@ -108,13 +111,13 @@ func (s *Service) reportEndpoint(sv *condition.Survey, a account.ID, ep *fanout.
 	if mayFail || disabled || paused {
 		h, err = s.presentHealth(a, ep)
 	}
-	failing := h.State == customer.Failing && !mayPass(&h, sv.Now)
+	verdict := s.judge(a, ep.ID, &h, sv.Now)
 	dropped, filterErr := s.countFiltered(a, ep)
 	never := ""
 	if !ep.Disabled {
 		never = filter.Never(ep.Filter)
 	}
-	if err = errors.Join(err, filterErr); err != nil || !(h.Blocked || failing || disabled || paused || expires || dropped.count > 0 || never != "") {
+	if err = errors.Join(err, filterErr); err != nil || !(h.Blocked || verdict.IsFailing || disabled || paused || expires || dropped.count > 0 || never != "") {
 		return err
 	}
 	view, err := s.catalog.ViewByID(a, ep.App)
@@ -129,7 +132,8 @@ func (s *Service) reportEndpoint(sv *condition.Survey, a account.ID, ep *fanout.
 	case h.Blocked:
 		r.add(condition.EndpointBlocked, h.BlockedSince, &h, r.command("endpoints order show"),
 			"is blocked by its message %s, which has failed permanently (%s)%s", h.Cause.Message, causeText(h.Cause), waitingText(h.Waiting))
-	case failing:
+	case verdict.IsFailing:
+		r.verdict = verdict
 		r.add(condition.EndpointFailing, h.FailingSince, &h, r.command("endpoints get"), "is failing (%s)%s", causeText(h.Cause), waitingText(h.Waiting))
 	case disabled:
 		why := "it kept failing"
@@ -169,6 +173,7 @@ type endpointReport struct {
 	host    string // see Condition.Receiver
 
 	isRestricted bool
+	verdict      destinations.Verdict
 }
 
 func (s *Service) newEndpointReport(sv *condition.Survey, a account.ID, view *catalog.View, ep *fanout.Endpoint) endpointReport {
@@ -200,6 +205,9 @@ func (r *endpointReport) add(kind *condition.Kind, since time.Time, h *customer.
 		Cause: r.name + " " + fmt.Sprintf(format, args...) + "."}
 	if h.Cause != nil {
 		c.Code, c.Detail, c.Receiver = h.Cause.Code, h.Cause.Text, r.host
+	}
+	if kind == condition.EndpointFailing {
+		r.verdict.Explain(&c)
 	}
 	if c.Code == condition.CodeBlocked && r.isRestricted {
 		c.Advice = "The endpoint is restricted to public addresses, so its customer must change the URL. " +

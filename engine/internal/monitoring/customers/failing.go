@@ -55,16 +55,21 @@ func (s *Service) examineIfFailing(a account.ID, ep *fanout.Endpoint) (*examined
 func (s *Service) ReportManyFailing(sv *condition.Survey) error {
 	return s.eachAccount(account.ID(sv.Account), func(a account.ID) error {
 		sv.Examined(1)
-		starts, aboutLate := s.lateCustomers(a)
-		if s.stats.CountSuspects(a)+len(starts) < minManyFailing {
+		late := s.lateCustomers(a)
+		if s.stats.CountSuspects(a)+len(late) < minManyFailing {
 			return nil
 		}
+		starts := make(map[fanout.ID]time.Time)
 		err := s.eachFailing(a, func(e *examined) {
 			sv.Examined(1)
-			if !e.IsInbox && (e.Health.Blocked || !mayPass(&e.Health, sv.Now)) {
-				starts[e.endpoint.ID] = e.Health.FailingSince
+			if id := e.endpoint.ID; !e.IsInbox && (e.Health.Blocked || late[id] != nil || s.judge(a, id, &e.Health, sv.Now).IsFailing) {
+				starts[id] = e.Health.FailingSince
+				delete(late, id)
 			}
 		})
+		for id, l := range late {
+			starts[id] = l.Condition.Since
+		}
 		if err != nil || len(starts) < minManyFailing {
 			return err
 		}
@@ -77,34 +82,50 @@ func (s *Service) ReportManyFailing(sv *condition.Survey) error {
 		c := condition.Condition{
 			Kind: condition.ManyEndpointsFailing, Subject: condition.Subject{Type: condition.OfAccount, ID: a.String(), Account: uint64(a)},
 			Since: sorted[max(minManyFailing-1, inUse/manyFailingShare)], Count: int64(len(starts)), Command: condition.Command("endpoints failing"),
-			Cause: fmt.Sprintf("Of %s in use, %d are failing.", phrase.Plural(inUse, "endpoint", "endpoints"), len(starts)),
+			Cause: fmt.Sprintf("Of %s in use, %s.", phrase.Plural(inUse, "endpoint", "endpoints"), phrase.Plural(len(starts)-len(late), "is failing", "are failing")),
 		}
-		if aboutLate != "" {
-			c.Cause, c.Command = c.Cause+" "+aboutLate, condition.Command("deliveries list --status retrying --until 5m")
-		}
+		addLate(&c, late)
 		sv.Add(c)
 		return nil
 	})
 }
 
-// lateCustomers returns since when each customer's endpoint keeps failing some messages, and sentences
-// about those messages, if there are any.
-func (s *Service) lateCustomers(a account.ID) (starts map[fanout.ID]time.Time, text string) {
-	starts = make(map[fanout.ID]time.Time)
+// lateCustomers returns the customers' endpoints that have kept failing some messages.
+func (s *Service) lateCustomers(a account.ID) map[fanout.ID]*destinations.Late {
+	endpoints := make(map[fanout.ID]*destinations.Late)
+	for _, late := range s.destinations.LateLanes(a) {
+		if late.IsFailing && late.Condition.Subject.IsCustomer {
+			endpoints[late.Endpoint] = late
+		}
+	}
+	return endpoints
+}
+
+// addLate describes the endpoints that accept new messages, but have late ones. Only a retry shows
+// whether they have been repaired, or still reject those messages.
+func addLate(c *condition.Condition, endpoints map[fanout.ID]*destinations.Late) {
 	var oldest *destinations.Late
 	var count int64
-	for _, late := range s.destinations.LateLanes(a) {
-		if c := &late.Condition; late.IsFailing && c.Subject.IsCustomer {
-			starts[late.Endpoint], count = c.Since, count+c.Count
-			if oldest == nil || c.Since.Before(oldest.Condition.Since) {
-				oldest = late
-			}
+	for _, late := range endpoints {
+		count += late.Condition.Count
+		if oldest == nil || late.Condition.Since.Before(oldest.Condition.Since) {
+			oldest = late
 		}
 	}
 	if oldest == nil {
-		return starts, ""
+		return
 	}
-	return starts, fmt.Sprintf("At %d of them, %s. %s", len(starts), phrase.Plural(count, "delivery is late", "deliveries are late"), oldest.Oldest)
+	text := fmt.Sprintf("%s new messages, but %s there. %s", phrase.Plural(len(endpoints), "endpoint accepts", "endpoints accept"),
+		phrase.Plural(count, "late delivery waits for its retry", "late deliveries wait for their retries"), oldest.Oldest)
+	failing := int(c.Count) - len(endpoints)
+	if failing > 0 {
+		text = c.Cause + " Another " + text
+	}
+	c.Cause = text
+	if failing < len(endpoints) && oldest.EventType != "" { // the type keeps the company's own sends out
+		c.Command = condition.Command(destinations.RetryCommand + " --event-type=" + phrase.Word(oldest.EventType))
+		c.Advice = "If you have removed the cause, retry them now, one event type at a time. Otherwise look for a cause that they share, such as a changed payload."
+	}
 }
 
 // countInUse counts the enabled endpoints that are failing, or have had a success in the last day. It

@@ -26,7 +26,7 @@ import (
 type Service struct {
 	core         *core.Core
 	catalog      *catalog.Service
-	destinations *destinations.Service
+	destinations *destinations.Reporter
 	stats        *stats.Collector
 	opts         Options
 
@@ -48,7 +48,7 @@ type Options struct {
 }
 
 // New returns a Service.
-func New(c *core.Core, cat *catalog.Service, d *destinations.Service, st *stats.Collector, o Options) *Service {
+func New(c *core.Core, cat *catalog.Service, d *destinations.Reporter, st *stats.Collector, o Options) *Service {
 	return &Service{core: c, catalog: cat, destinations: d, stats: st, opts: o}
 }
 

@@ -323,30 +323,20 @@ func (ev *event) lane() state.Lane {
 // recall learns from the newest events which conditions the operator takes to be raised. The events
 // are stored and replicated as deliveries, so they need no format of their own.
 func (r *Reporter) recall(now time.Time) error {
-	var after delivery.ID
-	for listed := 0; r.opts.Target != nil && listed < maxRecalled; listed += recallPage {
-		page, err := r.reads.Deliveries(core.OperatorAccount, delivery.Filter{Label: conditionLabel}, after, recallPage)
-		if err != nil {
+	return r.eachStored(delivery.Filter{Label: conditionLabel}, func(item *delivery.Delivery) error {
+		d, err := r.reads.Delivery(core.OperatorAccount, item.ID, reads.ReadOptions{Payload: true})
+		if err != nil && !errors.Is(err, core.ErrNotFound) {
 			return err
 		}
-		for _, item := range page.Deliveries {
-			d, err := r.reads.Delivery(core.OperatorAccount, item.ID, reads.ReadOptions{Payload: true})
-			if err != nil && !errors.Is(err, core.ErrNotFound) {
-				return err
-			}
-			// Retention may have dropped the body, and the operator can send anything with this label.
-			if ev := new(event); json.Unmarshal(d.Body, ev) == nil && ev.isOfCondition() && r.followed[ev.Condition.ID] == nil {
-				f := &followed{firstSeen: now, lastSeen: now, hold: holdTime}
-				r.followed[ev.Condition.ID] = f
-				if ev.State == "raised" {
-					f.raised, f.hold = ev, warmUpTime
-					f.losses.note(&condition.Condition{Count: ev.Condition.Count, LatestAt: ev.At}, ev.At)
-				}
+		// Retention may have dropped the body, and the operator can send anything with this label.
+		if ev := new(event); json.Unmarshal(d.Body, ev) == nil && ev.isOfCondition() && r.followed[ev.Condition.ID] == nil {
+			f := &followed{firstSeen: now, lastSeen: now, hold: holdTime}
+			r.followed[ev.Condition.ID] = f
+			if ev.State == "raised" {
+				f.raised, f.hold = ev, warmUpTime
+				f.losses.note(&condition.Condition{Count: ev.Condition.Count, LatestAt: ev.At}, ev.At)
 			}
 		}
-		if after = page.Next; after.IsZero() {
-			break
-		}
-	}
-	return nil
+		return nil
+	})
 }

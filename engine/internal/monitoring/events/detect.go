@@ -30,38 +30,22 @@ func (r *Reporter) reportBreaker(ev event, now time.Time) (isReported bool) {
 	return !r.subjectOf(ev.accountID(), ev.Destination).isCustomer && r.reportShared(ev, ev.accountID(), now)
 }
 
-// waitsForCustomer reports whether a lane is delayed by what a customer's receiver can take.
-func (r *Reporter) waitsForCustomer(l *scheduler.LaneView) bool {
-	name := r.nameOf(schedbridge.StateLane(l.Key))
-	return l.Reason != scheduler.Turn && r.subjectOf(account.ID(l.Key.Account), name.String()).isCustomer
-}
-
 // scanLanes checks every lane for its breaker and its lag.
 func (r *Reporter) scanLanes(now time.Time) {
-	worst := scheduler.LaneView{OldestDue: schedbridge.Time(now)}
+	scan := lagScan{at: now, lanes: make(map[scheduler.LaneKey]laneLag)}
 	r.inspect().EachLane(func(l *scheduler.LaneView) {
 		r.checkLane(*l, now)
 		r.breakers.visit(l.Key)
-		if lags(l) && l.OldestDue < worst.OldestDue && !r.waitsForCustomer(l) {
-			worst = *l
-		}
+		r.addLag(&scan, l)
 	})
 	r.breakers.prune(now)
-	age := now.Sub(schedbridge.WallTime(worst.OldestDue))
-	limit := r.opts.Lag
-	switch r.lag.update(age.Seconds(), limit.Seconds()) {
-	case overNow:
-		r.report(r.lagging(eventLag, worst, age, now))
-	case underNow:
-		r.report(r.lagging(eventLagCleared, worst, age, now))
-	}
+	r.reportLag(&scan)
 }
 
 // checkLane reports changes in a lane's breaker.
 func (r *Reporter) checkLane(l scheduler.LaneView, now time.Time) {
-	hasLasted := l.FailingSince != 0 && now.Sub(schedbridge.WallTime(l.FailingSince)) >= breakerGrace && l.Successes == 0
 	switch {
-	case l.Breaker != scheduler.Closed && hasLasted && r.breakers.opened(l.Key, now):
+	case l.Breaker != scheduler.Closed && r.hasKeptFailing(&l) && r.breakers.opened(l.Key, now):
 		if !r.reportBreaker(r.laneEvent(eventBreakerOpened, l, now), now) {
 			r.breakers.closed(l.Key) // so its closing is not reported either
 		}
@@ -72,31 +56,10 @@ func (r *Reporter) checkLane(l scheduler.LaneView, now time.Time) {
 	}
 }
 
-// lags reports whether a lane waits for capacity, rather than for a breaker, a pause, Retry-After
-// or a configured rate or quota. Slow jobs are meant to wait for a configured parallelism too.
-func lags(l *scheduler.LaneView) bool {
-	jobsWaitAsConfigured := l.Long > 0 && l.Limits.Parallelism != 0 && l.Reason == scheduler.Concurrency
-	if !l.Waits || l.HasQuota || jobsWaitAsConfigured || account.ID(l.Key.Account) == core.OperatorAccount {
-		return false
-	}
-	switch l.Reason {
-	case scheduler.Turn, scheduler.Concurrency:
-		return true
-	case scheduler.Rate:
-		return l.Limits.Rate == 0
-	}
-	return false
-}
-
-func (r *Reporter) lagging(kind string, l scheduler.LaneView, age time.Duration, now time.Time) event {
-	ev := event{Type: kind, At: now}
-	if l.Key != (scheduler.LaneKey{}) {
-		ev = event{Type: kind, At: now, AccountID: account.ID(l.Key.Account).String(), Destination: r.nameOf(schedbridge.StateLane(l.Key)).String(), WaitingFor: l.Reason.String()}
-		ev.describe(r.core.CustomerOf(account.ID(l.Key.Account), ev.Destination))
-	}
-	seconds := int64(age.Seconds())
-	ev.LagSeconds, ev.ThresholdSeconds = &seconds, int64(r.opts.Lag.Seconds())
-	return ev
+// hasKeptFailing reports whether two failures of a lane are breakerGrace apart, without a success since.
+func (r *Reporter) hasKeptFailing(l *scheduler.LaneView) bool {
+	return l.FailingSince != 0 && l.Successes == 0 &&
+		r.queueOf(schedbridge.StateLane(l.Key)).FailedAt.Sub(schedbridge.WallTime(l.FailingSince)) >= breakerGrace
 }
 
 // laneEvent returns an event about a lane.

@@ -25,7 +25,8 @@ type Options struct {
 	FailingAfter []time.Duration
 
 	// Lag is how long a due delivery may wait for capacity before it is reported. Default 5 min. A
-	// negative value disables the event.
+	// negative value disables the event. A value above the default also postpones the warning about
+	// untried deliveries at a configured limit.
 	Lag time.Duration
 
 	// DeadLetters is how many deliveries, across all accounts, may become dead letters or be

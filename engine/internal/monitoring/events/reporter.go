@@ -15,12 +15,14 @@ import (
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/delivery/destinations"
 	"github.com/harepost/harepost/engine/internal/delivery/schedbridge"
+	"github.com/harepost/harepost/engine/internal/operations/jobs"
 	"github.com/harepost/harepost/engine/internal/runner"
 	"github.com/harepost/harepost/engine/internal/views/reads"
 	"github.com/harepost/harepost/engine/lane"
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/internal/condition"
 	"github.com/harepost/harepost/internal/quota"
+	"github.com/harepost/harepost/scheduler"
 )
 
 // Reporter detects problems and reports them in the log and as signed webhooks.
@@ -39,6 +41,10 @@ type Reporter struct {
 	nameOf  func(state.Lane) lane.Name
 	queueOf func(state.Lane) destinations.Queue
 	send    SendFunc
+	jobs    *jobs.Service
+	probe   func(state.Lane)
+
+	explainWait func(*scheduler.LaneView) (isExcused, hasLimit bool)
 
 	consoleURL string
 
@@ -48,6 +54,9 @@ type Reporter struct {
 	mu            sync.Mutex // guards the fields below
 	breakers      reportedBreakers
 	lag           overLimit
+	laggingLane   scheduler.LaneKey // the one that raised lag
+	lastLagScan   lagScan
+	unblocked     time.Time
 	rate          deadRate
 	deadOver      overLimit
 	followed      map[string]*followed // by the condition's id; nil before the first poll of a term
@@ -95,6 +104,10 @@ type Sources struct {
 
 	IsCustomer func(a account.ID, app fanout.ID) bool
 	ConsoleURL string // empty if the server does not know it
+
+	ExplainWait func(*scheduler.LaneView) (isExcused, hasLimit bool)
+	Jobs        *jobs.Service
+	Probe       func(state.Lane) // ends a lane's wait for its breaker
 }
 
 // New returns a Reporter.
@@ -102,6 +115,7 @@ func New(c *core.Core, o Options, s Sources, send SendFunc) *Reporter {
 	o.withDefaults()
 	return &Reporter{
 		core: c, opts: o, board: s.Board, reads: s.Reads, inspect: s.Inspect, nameOf: s.NameOf, queueOf: s.QueueOf, appOf: s.AppOf, send: send,
+		explainWait: s.ExplainWait, jobs: s.Jobs, probe: s.Probe,
 		consoleURL: s.ConsoleURL, isCustomer: s.IsCustomer, companyShares: newShares(), customerShares: newShares(), dropped: make(map[account.ID]drops),
 		summaries: quota.New[source](quota.Rate{Burst: 1, Units: 1, Interval: time.Minute}),
 	}
@@ -118,6 +132,7 @@ func (r *Reporter) forget() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.followed, r.watched = nil, time.Time{}
+	r.lastLagScan = lagScan{}
 	r.queue = slices.DeleteFunc(r.queue, func(ev event) bool { return ev.Condition != nil })
 }
 
@@ -140,7 +155,16 @@ func (r *Reporter) Poll(ctx context.Context, now time.Time) {
 	r.observe(func() { r.countDead(now) })
 	r.observe(func() { r.followConditions(now) })
 	r.observe(func() { r.reportDropped(now) })
-	r.flush(ctx) // it writes, so its panic must end the process
+
+	// The rest writes, so its panic must end the process.
+	hasNewEvents := len(r.queue) > 0
+	r.flush(ctx)
+	if hasNewEvents || passed(watchInterval, r.unblocked, now) {
+		r.unblocked = now
+		if err := r.unblock(ctx, now); err != nil && !isTemporary(ctx, err) {
+			r.core.Logger.Warn("operator events may wait behind older events that have failed", "error", err)
+		}
+	}
 }
 
 // observe calls a part of the detection. A panic of that part costs no event of the others.
@@ -236,9 +260,7 @@ func (r *Reporter) flush(ctx context.Context) {
 			labels = append(labels, conditionLabel)
 		}
 		err := r.send(ctx, r.queue[0].encode(), r.queue[0].orderingKey(), labels...)
-		isTemporary := errors.Is(err, core.ErrOverloaded) || errors.Is(err, core.ErrStorageFull) || errors.Is(err, core.ErrUnknown) ||
-			errors.Is(err, core.ErrNotLeader) || errors.Is(err, core.ErrClosed)
-		if isTemporary || err != nil && ctx.Err() != nil {
+		if err != nil && isTemporary(ctx, err) {
 			return
 		}
 		if err != nil {
@@ -248,4 +270,9 @@ func (r *Reporter) flush(ctx context.Context) {
 		runner.Advanced(ctx)
 	}
 	r.queue = nil
+}
+
+func isTemporary(ctx context.Context, err error) bool {
+	return errors.Is(err, core.ErrOverloaded) || errors.Is(err, core.ErrStorageFull) || errors.Is(err, core.ErrUnknown) ||
+		errors.Is(err, core.ErrNotLeader) || errors.Is(err, core.ErrClosed) || ctx.Err() != nil
 }

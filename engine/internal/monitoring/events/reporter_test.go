@@ -46,7 +46,7 @@ func newReporter(t *testing.T) (*Reporter, *outbox) {
 	queueOf := func(state.Lane) destinations.Queue { return destinations.Queue{} }
 	isCustomer := func(account.ID, fanout.ID) bool { return true }
 	board := condition.NewBoard(condition.Options{Now: c.Now, Term: c.Term, Logger: c.Logger, AccountName: func(uint64) string { return "Shop" }})
-	return New(c, Options{Target: &coretest.Target}, Sources{board, reads.New(c, nil, nil), inspect, nameOf, queueOf, appOf, isCustomer, "https://example.com/hooks/console"}, out.send), out
+	return New(c, Options{Target: &coretest.Target}, Sources{board, reads.New(c, nil, nil), inspect, nameOf, queueOf, appOf, isCustomer, "https://example.com/hooks/console", nil, nil, nil}, out.send), out
 }
 
 // flood reports n events about a destination, and returns how many are queued.

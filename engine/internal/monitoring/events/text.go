@@ -8,6 +8,7 @@ import (
 	"time"
 	"unicode"
 
+	"github.com/harepost/harepost/engine/internal/delivery/destinations"
 	"github.com/harepost/harepost/internal/condition"
 	"github.com/harepost/harepost/internal/phrase"
 	"github.com/harepost/harepost/internal/weburl"
@@ -25,7 +26,7 @@ func (r *Reporter) TestBody() []byte {
 
 // textOf returns an event's message for a chat channel: what has happened, and where to look.
 func (r *Reporter) textOf(ev *event) string {
-	text := plainText(ev.sentence())
+	text := plainText(ev.sentence()) + ev.adviseRetry()
 	switch {
 	case r.consoleURL == "":
 		return text + " See `harepost status`."
@@ -56,6 +57,9 @@ func (ev *event) sentence() string {
 	case eventLag:
 		return fmt.Sprintf("Warning: a delivery to %s has been due for %s.", cmp.Or(receiver, "a receiver"), seconds(*ev.LagSeconds))
 	case eventLagCleared:
+		if ev.Waiting != nil {
+			return "Ended: the destination that lagged is paused or failing." + ev.aboutWaiting()
+		}
 		return "Ended: deliveries have caught up."
 	case eventDeadLetters:
 		return fmt.Sprintf("Warning: the last hour has had %s.", phrase.Plural(*ev.DeadLetters, "dead letter", "dead letters"))
@@ -75,7 +79,7 @@ func (ev *event) sentence() string {
 	return "Warning: " + ev.Condition.Cause
 }
 
-// aboutWaiting returns the sentences that follow the end of a destination's trouble.
+// aboutWaiting returns the sentence that follows the end of a destination's trouble.
 func (ev *event) aboutWaiting() string {
 	switch {
 	case ev.Waiting == nil:
@@ -83,8 +87,22 @@ func (ev *event) aboutWaiting() string {
 	case *ev.Waiting == 0:
 		return " No delivery waits now."
 	}
-	return " " + phrase.Plural(*ev.Waiting, "delivery waits", "deliveries wait") +
-		` now. To send those that wait for a retry, use "Retry now" in the console, or harepost deliveries run --keep-retries --status retrying.`
+	return " " + phrase.Plural(*ev.Waiting, "delivery waits", "deliveries wait") + " now."
+}
+
+// plainName matches the names of destinations that a chat and a shell leave as they are.
+var plainName = regexp.MustCompile(`^(https?://|flow:)[\w.:-]+$`)
+
+// adviseRetry returns the sentence that follows aboutWaiting, or "". plainText would spoil its command.
+func (ev *event) adviseRetry() string {
+	if ev.Waiting == nil || *ev.Waiting == 0 || ev.Type == eventLagCleared {
+		return ""
+	}
+	text := ` To send those that wait for a retry, use "Retry now" in the console`
+	if plainName.MatchString(ev.Destination) {
+		text += ", or `" + condition.Command(destinations.RetryCommand+" --account-id "+ev.AccountID+" --destination", ev.Destination) + "`"
+	}
+	return text + "."
 }
 
 var (

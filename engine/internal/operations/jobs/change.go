@@ -70,12 +70,13 @@ func (s *Service) Change(ctx context.Context, a account.ID, id delivery.ID, c *a
 // A decision is the change of one delivery, before the log.
 type decision struct {
 	command.Amendment
-	old      delivery.Record
-	lane     state.Lane // after the change
-	replay   bool
-	probes   bool // its attempt is due now, and must not wait for its lane's probe or Retry-After
-	attempts int  // so far
-	growth   int  // of the record, in bytes
+	old       delivery.Record
+	lane      state.Lane // after the change
+	replay    bool
+	probes    bool // its attempt is due now, and must not wait for its lane's probe or Retry-After
+	withdraws bool // it postpones a delivery whose additional attempt has not been made
+	attempts  int  // so far
+	growth    int  // of the record, in bytes
 }
 
 // decide applies a change to a copy of a delivery. It returns ErrNotFound, ErrPayloadGone or an
@@ -84,6 +85,7 @@ func (s *Service) decide(a account.ID, id delivery.ID, c *amend.Change, now time
 	var found state.Stored
 	err = s.checkDelivery(a, id, func(st *state.State, f *state.Stored) error {
 		found, d.replay = *f, f.Status.Dead() && c.Replay
+		d.withdraws = !f.Status.Final() && f.Row.Resends.Waiting > 0 && c.NextAttemptAt.UnixMilli() > now.UnixMilli()
 		switch {
 		case d.replay:
 			return s.reader.CheckBody(st, f)
@@ -91,7 +93,7 @@ func (s *Service) decide(a account.ID, id delivery.ID, c *amend.Change, now time
 			return amend.Refuse("it is a dead letter: ask for a replay with the change")
 		case f.Status.Final():
 			return amend.Refuse("it is %s: only pending deliveries and dead letters can be changed", f.Status)
-		case f.Row.Resends.Waiting > 0 && c.NextAttemptAt.UnixMilli() > now.UnixMilli():
+		case d.withdraws && !f.Row.Resends.ByChange:
 			return amend.Refuse("a resend of it is due: wait for that attempt")
 		case c.KeepRetries && f.Row.Resends.Made >= state.MaxResends:
 			return amend.Refuse("it has had %d manual attempts: wait for its planned retries", f.Row.Resends.Made)
@@ -186,6 +188,13 @@ func (s *Service) commitChanges(ctx context.Context, term uint64, cmd *command.A
 			return 0, err
 		}
 	}
+	if slices.ContainsFunc(decisions, func(d decision) bool { return d.withdraws }) {
+		err := s.core.RequireProtocol(protocol.Release0_8, "postponing a delivery whose additional attempt is due")
+		// While a node runs an older release, a job continues, and the applier skips these deliveries.
+		if _, needsUpgrade := errors.AsType[*core.UpgradeError](err); err != nil && (cmd.Job == 0 || !needsUpgrade) {
+			return 0, err
+		}
+	}
 	data := command.AppendAmend(nil, cmd)
 	s.core.Space.Charge(len(data))
 	result := s.core.SubmitChanges(ctx, term, []core.Change{{Cmd: data, Entry: e}})
@@ -231,6 +240,7 @@ type ChangeCount struct {
 	Matched int64  // deliveries that a job would visit
 	Skipped int64  // how many of them it could not change
 	Reason  string // why it would skip the newest of those
+	Early   int64  // untried deliveries that are not due yet, and that it would send immediately
 }
 
 // CountChanges returns what a job would do with the matching deliveries.
@@ -240,11 +250,15 @@ func (s *Service) CountChanges(ctx context.Context, a account.ID, f delivery.Fil
 
 // countChange adds one delivery to n.
 func (s *Service) countChange(listed *delivery.Delivery, c *amend.Change, n *ChangeCount) error {
-	_, refusal, err := s.decideListed(listed, c, s.core.Timestamp())
+	now := s.core.Timestamp()
+	d, refusal, err := s.decideListed(listed, c, now)
 	if err != nil || refusal == amend.ErrOtherURL {
 		return err
 	}
 	n.Matched++
+	if refusal == nil && d.Due == now.UnixMilli() && d.attempts == 0 && listed.NextAttemptAt.After(now) {
+		n.Early++
+	}
 	if refusal != nil {
 		n.Skipped++
 		if n.Skipped == 1 {

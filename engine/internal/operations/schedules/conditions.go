@@ -179,7 +179,8 @@ func (s *Service) failedRuns(a account.ID, v *record.Schedule) (planned []time.T
 		if status == delivery.Delivered {
 			break
 		}
-		if status != 0 && status != delivery.Canceled {
+		isInFirstAttempt := status == delivery.Queued && s.isRunning(r.Delivery)
+		if status != 0 && status != delivery.Canceled && !isInFirstAttempt {
 			planned, givenUp = append(planned, r.PlannedAt), givenUp || status.Dead()
 		}
 	}

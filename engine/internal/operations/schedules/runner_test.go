@@ -34,7 +34,7 @@ func (in *refusingIntake) Prepare(_ context.Context, _ uint64, a account.ID, run
 func newService(t testing.TB) (*Service, *refusingIntake) {
 	c, in := coretest.NewWithMemTable(t, 4<<20), new(refusingIntake)
 	c.Space = in
-	return New(c, catalog.New(c, vault.New(c, nil), catalog.Options{}), in), in
+	return New(c, catalog.New(c, vault.New(c, nil), catalog.Options{}), in, nil), in
 }
 
 // addAccount stores n schedules that are due in an hour. Only complete ones can run.

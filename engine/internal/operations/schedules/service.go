@@ -7,6 +7,7 @@ import (
 	"github.com/VictoriaMetrics/metrics"
 
 	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/objects/catalog"
 	"github.com/harepost/harepost/engine/internal/stored/record"
@@ -38,8 +39,9 @@ const AttachedBytes = 16 << 10
 
 // A Service holds the schedules of all accounts. It is safe for concurrent use.
 type Service struct {
-	core   *core.Core
-	intake Intake
+	core      *core.Core
+	intake    Intake
+	isRunning func(delivery.ID) bool // an attempt is in flight
 
 	catalog   *catalog.Service
 	schedules catalog.Objects[record.Schedule]
@@ -59,9 +61,9 @@ type Service struct {
 }
 
 // New returns a Service, and registers its metrics.
-func New(c *core.Core, objects *catalog.Service, in Intake) *Service {
+func New(c *core.Core, objects *catalog.Service, in Intake, isRunning func(delivery.ID) bool) *Service {
 	s := &Service{
-		core: c, intake: in, changed: make(chan struct{}, 1), runs: make(map[string]*metrics.Counter),
+		core: c, intake: in, isRunning: isRunning, changed: make(chan struct{}, 1), runs: make(map[string]*metrics.Counter),
 		catalog:   objects,
 		schedules: catalog.ObjectsOf(objects, record.Schedules),
 		sends:     catalog.ObjectsOf(objects, record.ScheduledSends),

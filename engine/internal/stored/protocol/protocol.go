@@ -16,6 +16,7 @@
 //     API key.
 //   - Version 6 is activated by the first body that a server with encryption compresses.
 //   - Version 7 is activated by the first change that keeps the retries.
+//   - Version 8 is activated by the first change that withdraws such an attempt.
 package protocol
 
 import (
@@ -33,13 +34,14 @@ const (
 	Release0_4 = 5 // a replayed dead letter that blocks its order goes after the older replayed ones; lineages; work names its key; cron of other dialects
 	Release0_5 = 6 // a body may be compressed before it is encrypted
 	Release0_7 = 7 // a change may add a manual attempt, also to a send
+	Release0_8 = 8 // a later time withdraws that attempt
 
 	// Newest is the newest version that this program reads.
-	Newest = Release0_7
+	Newest = Release0_8
 )
 
 // releases names the first release that reads each version that a command puts into effect.
-var releases = [Newest + 1]string{Release0_3: "0.3.0", Release0_4: "0.4.0", Release0_5: "0.5.0", Release0_7: "0.7.0"}
+var releases = [Newest + 1]string{Release0_3: "0.3.0", Release0_4: "0.4.0", Release0_5: "0.5.0", Release0_7: "0.7.0", Release0_8: "0.8.0"}
 
 // StampOf returns the stamp of a version. It is zero if no command puts the version into effect.
 func StampOf(version int) Stamp {

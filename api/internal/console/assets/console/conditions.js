@@ -38,19 +38,41 @@ function subjectPage({ type, id, application: app }) {
 }
 
 /**
+ * Reports whether a warning is about deliveries that keep failing. Its command then lists them.
+ * @param {Condition} condition
+ */
+const isOfRetries = ({ kind, next_step: step }) => kind === "deliveries_overdue" && Boolean(step.command?.startsWith("harepost deliveries list"));
+
+/**
+ * Returns the page with the limit that the command of a warning about late deliveries raises, if it raises one.
+ * @param {Condition} condition
+ * @returns {Page | undefined}
+ */
+function limitPage({ subject, next_step: { command } }) {
+  const [, noun, name] = command?.match(/^harepost (queues|destinations|endpoints) (?:set|update) --\w+ \d+ (?:.*-- )?(\S+)/) ?? [];
+  const page = noun && subjectPage({
+    queues: { ...subject, type: "queue", id: name },
+    endpoints: { ...subject, type: "endpoint", id: subject.id?.replace("flow:", "") ?? null },
+  }[noun] ?? subject);
+  return page ? ["Raise the limit", page[1], page[2]] : undefined;
+}
+
+/**
  * Returns a page that helps with a condition, besides its subject's.
  * @param {Condition} condition
  * @returns {Page | undefined}
  */
-function stepPage({ kind, owner, subject: { type, id, application: app } }) {
+function stepPage(condition) {
+  const { kind, owner, subject: { type, id, application: app } } = condition;
   const isFailure = kind === "destination_failing" || kind === "endpoint_failing";
   if (kind === "dead_letters" || kind === "storage_full" || kind === "storage_low") return deadLetters;
   if (kind === "many_endpoints_failing" || (owner === "company" && isFailure)) return ["Show failures", "/failures"];
   if (kind === "account_suspended" && session.role === "operator") return ["Show accounts", "/accounts"];
   if (isOfCopy({ kind })) return ["Show pending deliveries", "/deliveries", { status: "pending" }];
   if (kind === "backup_lineage_split") return ["Show in the audit trail", "/audit", { action: "lineage", account_id: "" }];
+  if (isOfRetries(condition)) return ["Show retrying deliveries", "/deliveries", { status: "retrying", destination: id }];
   if (kind === "deliveries_overdue") {
-    return ["Show pending deliveries", "/deliveries", { status: "pending", ...((type === "destination" || type === "queue") && { [type]: id }) }];
+    return limitPage(condition) ?? ["Show pending deliveries", "/deliveries", { status: "pending", ...((type === "destination" || type === "queue") && { [type]: id }) }];
   }
   if (type === "destination" && app) return subjectPage({ type: "endpoint", id: id?.replace("flow:", "") ?? null, application: app });
   if (type !== "endpoint" || !app) return undefined;
@@ -62,8 +84,9 @@ function stepPage({ kind, owner, subject: { type, id, application: app } }) {
  * @param {Condition} condition
  * @param {() => Promise<void>} refresh
  */
-function stepButton({ kind, subject: { type, id, account } }, refresh) {
-  if (kind === "retries_waiting" || (kind === "deliveries_overdue" && type === "destination")) {
+function stepButton(condition, refresh) {
+  const { kind, subject: { id, account } } = condition;
+  if (kind === "retries_waiting" || isOfRetries(condition)) {
     return may("support") && button("Retry now", async () => {
       await retryNow({ account_id: session.role === "operator" ? account?.id : undefined, filter: { destination: id } });
       await refresh();

@@ -43,8 +43,9 @@ export function controls(destination, refresh, { parent = hostOf(destination), s
   if (!may("full") || query?.path === "/*" || parent?.kind === "flow") return null;
 
   async function togglePause() {
-    await api.post(`${route}/${destination.paused ? "resume" : "pause"}`, undefined, query);
-    toast(destination.paused ? `Resumed ${name}.` : `Paused ${name}. Sends are still accepted.`);
+    const { warnings } = await api.post(`${route}/${destination.paused ? "resume" : "pause"}`, undefined, query);
+    if (warnings) toast(`Resumed ${name}, but ${warnings.join("; ")}.`, "warn");
+    else toast(destination.paused ? `Resumed ${name}.` : `Paused ${name}. Sends are still accepted.`);
   }
   const control = (label, action, key) =>
     button(label, () => action().then(refresh), { class: size, "data-key": key, "aria-label": `${label} ${name}` });
