@@ -18,21 +18,32 @@ import (
 // versionDirective matches up to the last digit of the directive for YAML 1.2, which the library refuses.
 var versionDirective = regexp.MustCompile(`^(?:\s|#.*\n)*%YAML +1\.2`)
 
+// longTagDirective matches a prefix that the library would copy for each of its uses.
+var longTagDirective = regexp.MustCompile(`%TAG\s+!\S*\s+\S{65}`)
+
 // parseYAML lets the library build only its nodes, which expands no alias.
 func (d *document) parseYAML(text []byte) (*value, error) {
-	if estimateNodes(text) > 2*maxValues { // a name is a node too
-		return nil, errTooManyValues
+	meter := flowMeter{spareNodes: maxYAMLNodes - estimateNodes(text)}
+	if meter.isExceeded() {
+		return nil, errTooMuchYAML
+	}
+	if bytes.Contains(text, []byte("%TAG")) && longTagDirective.Match(text) {
+		return nil, errors.New("a %TAG directive has a prefix of over 64 characters: remove it")
 	}
 	if end := len(versionDirective.Find(text)); end > 0 {
 		text = slices.Concat(text[:end-1], []byte("1"), text[end:])
 	}
-	loader, err := yaml.NewLoader(bytes.NewReader(text), yaml.WithPlugin(loaderlimits.New(loaderlimits.DepthValue(maxDepth))))
+	meter.text = bytes.NewReader(text)
+	loader, err := yaml.NewLoader(&meter, yaml.WithPlugin(loaderlimits.New(loaderlimits.DepthFunc(meter.checkDepth))))
 	if err != nil {
 		return nil, err
 	}
 	var first, second yaml.Node
 	if err = loader.Load(&first); err == nil {
 		err = loader.Load(&second)
+	}
+	if meter.isExceeded() {
+		return nil, errTooMuchYAML
 	}
 	if syntax, ok := errors.AsType[*yaml.LoadError](err); ok {
 		line := syntax.Mark.Line
@@ -51,21 +62,6 @@ func (d *document) parseYAML(text []byte) (*value, error) {
 	}
 	c := yamlConverter{d, make(map[*yaml.Node]*value)}
 	return c.convert(first.Content[0], nil)
-}
-
-// estimateNodes counts the characters that can begin nodes, because the library has no limit on
-// their number. The true number is at most half as large again.
-func estimateNodes(text []byte) (n int) {
-	for i, c := range text {
-		separated := i+1 == len(text) || text[i+1] <= ' ' || text[i+1] >= 0x80
-		switch {
-		case c == ',', c == '{', c == '[', separated && (c == ':' || c == '?'):
-			n += 2
-		case separated && c == '-':
-			n++
-		}
-	}
-	return n
 }
 
 // A yamlConverter builds values from nodes.
