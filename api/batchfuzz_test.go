@@ -9,6 +9,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/valyala/fasthttp"
 
+	"github.com/harepost/harepost/api/internal/sendreq"
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/internal/textfile"
 )
@@ -59,6 +60,9 @@ func FuzzSendBatch(f *testing.F) {
 		body := string(textfile.UTF8(ctx.Request.Body()))
 		if !strings.Contains(body, valid) { // the first item has made it UTF-16
 			clear(taken)
+		}
+		if lines && sendreq.IsArray([]byte(body)) {
+			return // it is read as an array, which the other inputs cover
 		}
 		s.serve(&ctx)
 		checkBatch(t, body, lines, taken, len(items), ctx.Response.StatusCode(), ctx.Response.Body())

@@ -69,10 +69,11 @@ func TestLargeBodiesAreBounded(t *testing.T) {
 	s.do("POST", "/v1/send/batch", one, "[]").want(202)
 
 	chunked := s.head("/v1/send", two, "Transfer-Encoding: chunked")
+	io.WriteString(chunked, "10000\r\n")
 	s.awaitBodyBytes("a chunked body reserves the maximum", 3*mebi)
 	full("above the total budget", s.head("/v1/send/batch", two, length))
-	if n := s.conns.Stats().RefusedBodies; n != 4 {
-		t.Errorf("%d refused, want 4", n) // includes the small chunked body
+	if n := s.conns.Stats().RefusedBodies; n != 3 {
+		t.Errorf("%d refused, want 3", n)
 	}
 
 	chunked.Close()
@@ -173,11 +174,14 @@ func TestChunkedBodyReleasesWhatItDoesNotNeed(t *testing.T) {
 	s.awaitBodyBytes("after the responses", 0)
 }
 
+// largeChunk announces a chunk, of which only the two bytes arrive that testServer.head adds.
+const largeChunk = "Transfer-Encoding: chunked\r\n\r\nf0000"
+
 func TestSmallChunkedBodyDoesNotWaitForSlowUploads(t *testing.T) {
 	t.Parallel()
 	s := startServer(t, Options{BatchBytes: mebi, RequestBytes: mebi, AccountBodyBytes: mebi, BodyBytesPerSecond: 1, ReadTimeout: time.Hour, bodyWait: time.Hour}, nil)
 	key := s.account()
-	s.head("/v1/send/batch", key, "Transfer-Encoding: chunked")
+	s.head("/v1/send/batch", key, largeChunk)
 	s.awaitBodyBytes("a slow upload holds the account's share", mebi)
 	c := s.head("/v1/send/batch", key, "Transfer-Encoding: chunked\r\n\r\n2\r\n[]\r\n0") // in one write
 	if resp, text := readResponse(t, "POST /v1/send/batch", bufio.NewReader(c)); resp.StatusCode != 202 {
@@ -191,9 +195,9 @@ func TestRequestThatWaitsForMemoryIsNotDisplaced(t *testing.T) {
 	key := s.account()
 	s.client.CloseIdleConnections()
 	s.awaitIdle(0)
-	s.head("/v1/send/batch", key, "Transfer-Encoding: chunked")
+	s.head("/v1/send/batch", key, largeChunk)
 	s.awaitBodyBytes("a slow upload holds the account's share", mebi)
-	s.head("/v1/send/batch", key, "Transfer-Encoding: chunked")
+	s.head("/v1/send/batch", key, largeChunk)
 	eventually(t, "both connections are busy", func() bool {
 		isOpen := s.conns.Stats().Open == 2
 		s.conns.AdvanceIdle(time.Second)

@@ -31,8 +31,8 @@ const (
 // of memory by sending only headers, and one account Connections * BatchBytes.
 //
 // This hook cannot respond. To refuse a request, it sets a limit that the body exceeds and keeps
-// the error for serveError. A chunked body reserves its route's maximum until it has been read, or is
-// limited to conns.SmallBodyBytes if that fails.
+// the error for serveError. A chunked body that is not small reserves its route's maximum until it has
+// been read, or is limited to conns.SmallBodyBytes if that fails.
 func (cs *connServer) limitBody(h *fasthttp.RequestHeader) fasthttp.RequestConfig {
 	cs.removeSubPath(h)
 	head, n := &cs.head, h.ContentLength()
@@ -59,6 +59,9 @@ func (cs *connServer) limitBody(h *fasthttp.RequestHeader) fasthttp.RequestConfi
 		head.limit = limit
 	case cs.conn.Refusal() != nil:
 		head.refusal = cs.conn.Refusal()
+	case head.declared == chunked && len(h.Peek(fasthttp.HeaderExpect)) == 0 && cs.conn.ReadAhead(len(h.RawHeaders())):
+		head.limit = limit
+		head.limit.MaxBytes = min(limit.MaxBytes, conns.SmallBodyBytes)
 	case !cs.conn.ReserveBody(limit.Payer, int64(n)):
 		head.refusal = cs.bodiesFull(limit.Payer)
 	default:

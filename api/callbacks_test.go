@@ -84,7 +84,7 @@ func TestErrorsOfCallbacksNameTheirField(t *testing.T) {
 			`{` + local + `,"method":"FETCH"}`:                   ".method",
 			`{` + local + `,"headers":{"A":"b\n"}}`:              ".headers.A",
 			`{` + local + `,"retry_delay":"1+"}`:                 ".retry_delay",
-			`{` + local + `,"delay_ms":-1}`:                      ".delay_ms",
+			`{` + local + `,"delay_ms":1e15}`:                    ".delay_ms",
 			`{` + local + `,"delivery":{"jitter":"x"}}`:          ".delivery.jitter",
 			`{` + local + `,"failure_callback":{` + local + `}}`: ".failure_callback: a callback cannot have a callback",
 		} {

@@ -289,7 +289,7 @@ func TestBulkRejectsMistypedRequests(t *testing.T) {
 	body(`{"filter":null}`, "filter", "null")
 	body(`{"filter":"all"}`, "filter", "a string")
 	body(`{"fliter":{}}`, "unknown field", "fliter")
-	body(`{"filter":{},"dryrun":true}`, "unknown field", "dryrun")
+	body(`{"filter":{},"dry_rnu":true}`, "unknown field", "dry_rnu")
 	body(`{"filter":{},"dry_run":"true"}`, "dry_run", "a string")
 	body(`{"filter":{},"dry_run":null}`, "dry_run", "null")
 	body(`{"filter":{"hots":"your-app.com"}}`, "unknown field", "hots", "host")

@@ -1,6 +1,8 @@
 package api
 
 import (
+	"encoding/json"
+	"fmt"
 	"strings"
 	"testing"
 
@@ -168,4 +170,62 @@ func TestInboxWithAPlaceholderIsListedAsSuch(t *testing.T) {
 	s.do("POST", "/api/v1/inbox", key, `{"uid":"pay","provider":"stripe","secret":"later"}`).want(201)
 	s.do("GET", "/api/v1/inbox", key, "").wantParts(200, `"secretIsPlaceholder":true`)
 	must.Equal(t, "with the real secret", s.do("PATCH", "/api/v1/inbox/pay", key, `{"secret":"whsec_abc"}`).want(200)["secretIsPlaceholder"], nil)
+}
+
+func TestScheduleThatIsWrittenBackHasOnlyRealWarnings(t *testing.T) {
+	t.Parallel()
+	s := startServer(t, Options{Dev: true}, nil)
+	key, target := s.trustedKey(), startReceiver(t, 200)
+	s.do("PUT", "/v1/schedules/a", key, `{"cron":"@yearly","send":{"target":"`+target.url+`","body":"x"}}`).want(201)
+	s.do("POST", "/v1/schedules/a/run", key, "").want(202)
+	writeBack := func(id string, edit func(map[string]any)) string {
+		read := s.do("GET", "/v1/schedules/"+id+"?include=payload", key, "").want(200)
+		edit(read)
+		body, err := json.Marshal(read)
+		must.NoError(t, err)
+		return fmt.Sprint(s.do("PUT", "/v1/schedules/"+id, key, string(body)).want(200)["warnings"])
+	}
+	must.Equal(t, "a new target", writeBack("a", func(v map[string]any) { v["send"].(map[string]any)["target"] = target.url + "/new" }), "<nil>")
+	must.Equal(t, "a typo", writeBack("a", func(v map[string]any) { v["timezon"] = "UTC" }), `[unknown field "timezon" ignored]`)
+	must.Equal(t, "the wrong target", writeBack("a", func(v map[string]any) { v["target"] = "https://example.com" }), "[target is ignored: change send.target instead]")
+
+	s.do("POST", "/v2/schedules/"+target.url, key, "secret", "Upstash-Cron: 0 0 1 1 *", "Upstash-Schedule-Id: b", "Upstash-Redact-Fields: body")
+	if got := writeBack("b", func(map[string]any) {}); !strings.Contains(got, "in place of a redacted body") || strings.Contains(got, "unknown field") {
+		t.Errorf("a redacted body has the warnings %s", got)
+	}
+}
+
+func TestIgnoredValuesAreNamed(t *testing.T) {
+	t.Parallel()
+	s, key := startSvix(t, nil)
+	warnings := func(path string) string { return fmt.Sprint(s.do("GET", path, key, "").want(200)["warnings"]) }
+	for _, list := range []string{"/v1/deliveries", "/v1/dead-letters"} {
+		must.Equal(t, list, warnings(list+"?label=a&label=b"), `[label "a" is ignored, because only the last value of a parameter counts]`)
+		must.Equal(t, list, warnings(list+"?label=a&label=a"), "<nil>")
+	}
+
+	s.do("POST", "/api/v1/event-type", key, `{"name":"a","description":"","featureFlag":"beta"}`).wantWarning(201, "")
+	s.do("PATCH", "/api/v1/event-type/a", key, `{"featureFlag":"beta","featureFlags":[]}`).wantWarning(200, "featureFlags is ignored")
+	s.do("PATCH", "/api/v1/event-type/a", key, `{"featureFlag":null,"featureFlags":["beta"]}`).wantWarning(200, "featureFlag is ignored")
+
+	const destinations = "/api/v1/app/shop/destination"
+	s.do("POST", destinations, key, `{"type":"pollingEndpoint","filterTypes":["a"]}`).wantWarning(201, "")
+	s.do("POST", destinations, key, `{"type":"pollingEndpoint","filterTypes":["a","b"]}`).wantWarning(201, `filterTypes is ignored, because the event type "b"`)
+	s.do("POST", destinations, key, `{"type":"pollingEndpoint","eventTypes":["b"]}`).want(422)
+
+	const messages = "/api/v1/app/shop/msg"
+	s.do("POST", messages, key, `{"eventType":"a","payload":{},"Dry-Run":true}`).wantWarning(202, "dry_run is ignored")
+	s.do("POST", messages, key, `{"eventType":"a","payload":{"dry_run":true},"dryRun":"off"}`).wantWarning(202, "")
+	s.do("DELETE", "/api/v1/event-type/a", key, `{"dryRun":true}`).wantWarning(204, "dry_run is ignored")
+	s.do("POST", "/v1/deliveries/cancel?dry-run=No", key, `{"filter":{}}`).want(202)
+}
+
+func TestArrayWithTheTypeOfLinesIsReadAsAnArray(t *testing.T) {
+	t.Parallel()
+	s := startServer(t, Options{Dev: true}, nil)
+	key, send := s.trustedKey(), `{"target":"`+startReceiver(t, 200).url+`"}`
+	for body, want := range map[string]int{"[\n" + send + ",\n" + send + "\n]\n": 2, " [" + send + "]": 1, "[1]\n" + send: 1} {
+		results := s.do("POST", "/v1/send/batch", key, body, "Content-Type: application/x-ndjson").want(202)
+		must.Equal(t, body, strings.Count(fmt.Sprint(results), "queue_id"), want)
+	}
 }

@@ -54,7 +54,7 @@ func dryRunsOf(r matrixRequest) (all []matrixRequest) {
 		}
 		all = append(all, v)
 	}
-	for _, name := range []string{"dry_run", "dryRun"} {
+	for _, name := range []string{"dry_run", "dryRun", "dry-run", "DRYRUN"} {
 		with(name+"=true", "")
 		with("", `"`+name+`":true`)
 	}

@@ -23,7 +23,7 @@ func TestMalformedHTTP(t *testing.T) {
 		if n := strings.Count(got, "HTTP/1.1 "); n > 1 {
 			t.Errorf("%s: %d responses: %q", what, n, got)
 		}
-		if got != "" && (!strings.Contains(got, "Connection: close\r\n") || !strings.Contains(got, `{"error":"malformed HTTP request"}`)) {
+		if got != "" && (!strings.Contains(got, "Connection: close\r\n") || !strings.Contains(got, `{"error":"malformed HTTP request","detail":"`)) {
 			t.Errorf("%s: %q", what, got)
 		}
 	}

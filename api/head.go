@@ -4,10 +4,7 @@ import (
 	"bytes"
 	"strings"
 
-	"github.com/valyala/fasthttp"
 	"golang.org/x/net/http/httpguts"
-
-	"github.com/harepost/harepost/api/internal/problem"
 )
 
 // tokenBytes marks the bytes that are allowed in a header name.
@@ -25,11 +22,7 @@ func ambiguousTarget(target []byte) bool {
 }
 
 // errPathLeavesAPI is the response to a path for which leavesAPI is true.
-var errPathLeavesAPI = &problem.Problem{
-	Status:  fasthttp.StatusBadRequest,
-	Message: "malformed HTTP request",
-	Detail:  `the ".." segments of its path, encoded or not, lead out of this API, so a proxy could take it for another path: remove them`,
-}
+var errPathLeavesAPI = malformedHTTP(`the ".." segments of its path, encoded or not, lead out of this API, so a proxy could take it for another path: remove them`)
 
 var dotsAndSlashes = strings.NewReplacer("%2e", ".", "%2E", ".", "%2f", "/", "%2F", "/")
 

@@ -1,9 +1,11 @@
 package api
 
 import (
+	"bytes"
 	"cmp"
 	"errors"
 	"net"
+	"regexp"
 
 	"github.com/valyala/fasthttp"
 
@@ -60,5 +62,32 @@ func (cs *connServer) readProblem(err error) *problem.Problem {
 		}
 	}
 	// Hide err, whose text would echo the client's bytes.
-	return errMalformedHTTP
+	if cs.head.dialect != nil {
+		return malformedHTTP("its URL is invalid, its body ends too early, or its chunks are not framed correctly")
+	}
+	return malformedHTTP(explainHead(cs.conn.RequestStart()))
+}
+
+func malformedHTTP(detail string) *problem.Problem {
+	return &problem.Problem{Status: fasthttp.StatusBadRequest, Message: "malformed HTTP request", Detail: detail}
+}
+
+// strayLineEnd matches a carriage return or a line feed without the other.
+var strayLineEnd = regexp.MustCompile(`\r[^\n]|[^\r]\n`)
+
+// explainHead names the likely cause of a head that cannot be parsed, without quoting it.
+func explainHead(start []byte) string {
+	has := func(prefix string) bool { return bytes.HasPrefix(start, []byte(prefix)) }
+	head := bytes.SplitAfterN(start, []byte("\r\n\r\n"), 2)[0]
+	switch {
+	case has("PROXY "), has("\r\n\r\n\x00\r\nQUIT\n"):
+		return "it begins with the PROXY protocol, which this server does not read: turn that off at the load balancer, as by removing HAProxy's send-proxy"
+	case has("\x16\x03"):
+		return "it is a TLS handshake, but this port serves plain HTTP: use http://"
+	case has("PRI * HTTP/2"):
+		return "it is HTTP/2, but this server speaks HTTP/1.1"
+	case strayLineEnd.Match(head):
+		return "its URL or a header contains a carriage return or a line feed: remove it from the end of the key or the URL, where a file with Windows line ends leaves one"
+	}
+	return "its first line or a header is not valid HTTP/1.1: check for spaces or control characters in the URL, and for one Host and a valid Content-Length"
 }

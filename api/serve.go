@@ -2,6 +2,7 @@ package api
 
 import (
 	"bytes"
+	"cmp"
 	"math/rand/v2"
 
 	"github.com/valyala/fasthttp"
@@ -16,7 +17,8 @@ import (
 // headerRequestIDBytes is web.HeaderRequestID for SetCanonical, which skips normalization.
 var headerRequestIDBytes = []byte(web.HeaderRequestID)
 
-var errMalformedHTTP = &problem.Problem{Status: fasthttp.StatusBadRequest, Message: "malformed HTTP request"}
+var errAmbiguousHTTP = malformedHTTP("a proxy could read it differently: its path has a control character or begins like a host, " +
+	"a header is folded or has an invalid name, or it has both Content-Length and Transfer-Encoding")
 
 // serve handles a request that comes directly from a client.
 func (s *Server) serve(ctx *fasthttp.RequestCtx) { s.serveCall(ctx, false) }
@@ -34,7 +36,7 @@ func (s *Server) serveCall(ctx *fasthttp.RequestCtx, forwarded bool) {
 	// fasthttp reports an empty path for a request target with control characters.
 	if len(ctx.URI().PathOriginal()) == 0 || ambiguousTarget(ctx.Request.Header.RequestURI()) || ambiguousHead(ctx.Request.Header.RawHeaders()) {
 		ctx.SetConnectionClose()
-		c.Resource, err = nil, errMalformedHTTP
+		c.Resource, err = nil, errAmbiguousHTTP
 		if len(ctx.URI().PathOriginal()) == 0 {
 			c.Dialect = s.router.DialectOf(ctx.Request.Header.RequestURI())
 		}
@@ -93,7 +95,7 @@ func (s *Server) dispatch(c *web.Call) (err error) {
 	}
 	if c.Dialect.Begin != nil {
 		if done, err := c.Dialect.Begin(c); done {
-			return err
+			return cmp.Or(err, checkHealth(c))
 		}
 	}
 	ctx := c.HTTP
@@ -145,13 +147,31 @@ func (s *Server) admit(c *web.Call, stale bool) error {
 	return s.handle(c, stale)
 }
 
+// checkHealth replaces the response to OPTIONS on a health route with that to GET, if GET fails. OPTIONS
+// is the default method of HAProxy's checks. A browser's preflight is left as it is.
+func checkHealth(c *web.Call) error {
+	isPreflight := len(c.HTTP.Request.Header.Peek(fasthttp.HeaderAccessControlRequestMethod)) > 0
+	if !c.HTTP.IsOptions() || isPreflight || !isProbe(c.Resource) || c.Resource.Path == "/metrics" {
+		return nil
+	}
+	status := c.HTTP.Response.StatusCode()
+	c.Route = c.Resource.Route([]byte(fasthttp.MethodGet))
+	if err := handleLocally(c); err != nil || c.HTTP.Response.StatusCode() >= fasthttp.StatusBadRequest {
+		return err
+	}
+	c.HTTP.ResetBody()
+	c.HTTP.SetContentType("")
+	c.HTTP.SetStatusCode(status)
+	return nil
+}
+
 // listMethods responds to OPTIONS, and to a method that the resource does not have.
 func listMethods(c *web.Call) error {
 	allow := c.Resource.Allow()
 	c.HTTP.Response.Header.Set(fasthttp.HeaderAllow, allow)
 	if c.HTTP.IsOptions() {
 		c.HTTP.SetStatusCode(fasthttp.StatusNoContent)
-		return nil
+		return checkHealth(c)
 	}
 	return &problem.Problem{
 		Status:  fasthttp.StatusMethodNotAllowed,

@@ -126,6 +126,8 @@ func connsConfig(o *Options) *conns.Config {
 		BodyBytes:          o.BodyBytes,
 		AccountBodyBytes:   o.AccountBodyBytes,
 		ResponseBytes:      o.ResponseBytes,
+		IdleTimeout:        o.IdleTimeout,
+		ReadTimeout:        o.ReadTimeout,
 		LingerTimeout:      o.LingerTimeout,
 		Logger:             o.Logger,
 		MaxBodyBytes:       max(o.RequestBytes, o.BatchBytes, o.InboxBytes),

@@ -171,7 +171,7 @@ func serveStream(s *Server, stream []byte) (seen []seenRequest, methods []string
 		r := seenRequest{string(ctx.Method()), string(ctx.Request.Header.RequestURI()), string(ctx.Request.Body())}
 		methods = append(methods, r.method)
 		server.serveRequest(ctx)
-		if !bytes.Contains(ctx.Response.Body(), []byte(errMalformedHTTP.Message)) {
+		if !bytes.Contains(ctx.Response.Body(), []byte(errAmbiguousHTTP.Message)) {
 			seen = append(seen, r)
 		}
 	}

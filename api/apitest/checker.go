@@ -210,6 +210,8 @@ func (c *Checker) response(method string, item *openapi3.PathItem, op *openapi3.
 		return all[earlyResponses[status]]
 	case method == http.MethodOptions && status == http.StatusNoContent:
 		return all["Options"]
+	case method == http.MethodOptions && status >= http.StatusInternalServerError && item.Get != nil: // a health check
+		return c.statuses(item.Get)[status]
 	case method != http.MethodOptions && status == http.StatusMethodNotAllowed:
 		return all["MethodNotAllowed"]
 	case status == http.StatusUnauthorized:

@@ -90,18 +90,12 @@ type bodyReservation struct {
 	reserved atomic.Int64 // bytes held in the bodyBudget
 	arrived  atomic.Int64 // bytes read while it is in bodyBudget.arriving
 	isListed atomic.Bool  // there
-
-	// hasLastChunk is set if the last read has ended like a chunked body. The connection's goroutine owns it.
-	hasLastChunk bool
 }
 
 // ReserveBody reserves n bytes for the current request's body. It reports false if they do not become
 // available within Config.BodyWait.
 func (c *Conn) ReserveBody(p Payer, n int64) bool {
 	b, wait := &c.tracker.bodies, c.tracker.bodies.wait
-	if c.body.hasLastChunk {
-		wait = 0 // the whole body has come with its head, so it is small enough to do without a reservation
-	}
 	switch {
 	case p.IsCustomer():
 		if !c.reserveCustomerBody(p, n, wait) {
@@ -147,8 +141,8 @@ func (c *Conn) reserveOwnBody(p Payer, n int64, wait time.Duration) bool {
 }
 
 func (c *Conn) reserveInboxBody(p Payer, n int64, wait time.Duration) bool {
-	if isReserved := c.tracker.bodies.reserve(p, n); isReserved || c.body.hasLastChunk {
-		return isReserved
+	if c.tracker.bodies.reserve(p, n) {
+		return true
 	}
 	for range max(wait/stallWait, 1) {
 		if c.displaceStalled(p, n) {

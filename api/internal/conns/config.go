@@ -21,6 +21,8 @@ type Config struct {
 	BodyBytes          int64
 	AccountBodyBytes   int64
 	ResponseBytes      int64
+	IdleTimeout        time.Duration
+	ReadTimeout        time.Duration
 	LingerTimeout      time.Duration
 	Logger             *slog.Logger
 

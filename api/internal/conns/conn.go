@@ -36,6 +36,7 @@ type Conn struct {
 	shared   *byte // see ShareResponse; owned by the connection's goroutine
 
 	readBuffer, unread []byte // see ReadBuffer and Unread; owned by the connection's goroutine
+	filled             int    // bytes of readBuffer; see RequestStart
 
 	waits    context.Context // for a request that waits; it ends at displacement and at CloseAll
 	endWaits context.CancelFunc
@@ -95,6 +96,7 @@ func (c *Conn) BeginRequest(probe bool) error {
 
 // FinishRequest updates the budgets after the handler has built resp and before it is written.
 func (c *Conn) FinishRequest(resp *fasthttp.Response) {
+	c.filled = 0
 	c.ReleaseBody()
 	c.countResponse(resp)
 	if !c.keyed.Load() {

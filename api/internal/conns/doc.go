@@ -11,6 +11,7 @@
 // For each request, the server calls these methods on the connection's goroutine:
 //
 //	ReserveHead     // before reading the rest of a long request line and headers
+//	ReadAhead       // before reading a chunked body
 //	ReserveBody     // before reading a large body
 //	BeginRequest    // before the handler
 //	TrimBody        // also before the handler

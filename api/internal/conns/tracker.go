@@ -62,6 +62,8 @@ type Tracker struct {
 	refused     *metrics.Counter
 	bodies      bodyBudget
 
+	idleTimeout, readTimeout time.Duration
+
 	maxSpares    int
 	maxPerSource int // 0: no limit
 	displaced    *metrics.Counter
@@ -96,6 +98,7 @@ func New(o *Config, set *metrics.Set) *Tracker {
 	tr.maxConns, tr.linger, tr.log = o.Connections, o.LingerTimeout, o.Logger
 	tr.lingerBytes = max(minLingerBytes, lingerBodies*int64(o.MaxBodyBytes))
 	tr.maxSpares, tr.maxPerSource = o.SpareConnections, o.AddressConnections
+	tr.idleTimeout, tr.readTimeout = o.IdleTimeout, o.ReadTimeout
 	tr.bodies.init(o)
 	tr.responses.init(o)
 	tr.bySource = map[netip.Addr]int{}

@@ -2,6 +2,7 @@ package jsondec
 
 import (
 	"bytes"
+	"math"
 	"strconv"
 
 	"github.com/go-json-experiment/json/jsontext"
@@ -227,6 +228,16 @@ func ParseInt(field string, v jsontext.Value) (int64, error) {
 		return 0, problem.Invalid(field, problem.Clip(v), "a whole number")
 	}
 	return n, nil
+}
+
+// ParseRoundedUp is ParseInt for a computed duration. It rounds a fraction away from zero.
+func ParseRoundedUp(field string, v jsontext.Value) (int64, error) {
+	n, err := ParseInt(field, v)
+	if err == nil || v.Kind() != '0' {
+		return n, err
+	}
+	f, _ := strconv.ParseFloat(string(v), 64) // infinite beyond its range
+	return int64(math.Copysign(min(math.Ceil(math.Abs(f)), 1<<62), f)), nil
 }
 
 // Unquote returns the text of a JSON string, which must be valid.

@@ -75,7 +75,7 @@ func (h *Handlers) sendBatch(c *web.Call) error {
 func (h *Handlers) splitBatch(c *web.Call) (raw [][]byte, err error) {
 	body := textfile.UTF8(c.HTTP.PostBody())
 	kind, _, err := mime.ParseMediaType(string(c.HTTP.Request.Header.ContentType()))
-	if err == nil && kind == "application/x-ndjson" {
+	if err == nil && kind == "application/x-ndjson" && !sendreq.IsArray(body) {
 		raw, err = sendreq.SplitLines(body, h.BatchSends)
 	} else {
 		raw, err = sendreq.SplitArray(body, h.BatchSends)

@@ -94,11 +94,15 @@ func (k *bulkRequest) read(in *fields.Body) error {
 	return in.Err()
 }
 
-// checkDryRunFields validates the fields that web.Call.AsksDryRun reads.
-func checkDryRunFields(in *fields.Body) {
-	for _, name := range web.DryRunNames {
-		refuseNull(in.Field(name), "true or false").Bool()
+// checkDryRunFields validates the fields that web.Call.AsksDryRun reads, and reports whether there are any.
+func checkDryRunFields(in *fields.Body) (found bool) {
+	for _, name := range in.Unread() {
+		if web.IsDryRunName([]byte(name)) && in.Err() == nil {
+			refuseNull(in.Field(name), "true or false").Bool()
+			found = true
+		}
 	}
+	return found
 }
 
 const anyFilter = "an object; {} matches everything"
@@ -136,8 +140,7 @@ func (k *bulkRequest) setRate(n int64) error {
 // of a DELETE.
 func (k *bulkRequest) parseQuery(c *web.Call) error {
 	in := c.OptionalBody()
-	checkDryRunFields(in)
-	isOnlyDryRun := in.Has(web.DryRunNames...) && len(in.Unread()) == 0 && in.Err() == nil
+	isOnlyDryRun := checkDryRunFields(in) && len(in.Unread()) == 0 && in.Err() == nil
 	if len(c.HTTP.PostBody()) > 0 && !isOnlyDryRun {
 		return &problem.Problem{
 			Status:  fasthttp.StatusBadRequest,
@@ -169,12 +172,12 @@ func (k *bulkRequest) parseQuery(c *web.Call) error {
 }
 
 func (k *bulkRequest) setParameter(name, value string) (err error) {
-	switch name {
-	case "all":
+	switch {
+	case name == "all":
 		k.allDead, err = parseBool(name, value)
-	case "dry_run", "dryRun":
+	case web.IsDryRunName([]byte(name)):
 		_, err = parseBool(name, value)
-	case "rate_per_second":
+	case name == "rate_per_second":
 		n, err := strconv.ParseInt(value, 10, 64)
 		if err != nil {
 			return problem.Invalid(name, problem.Quote([]byte(value)), "a whole number")

@@ -34,6 +34,7 @@ func readList[K any](h *Handlers, c *web.Call, parseCursor func(string) (K, bool
 		paging.Query[K]{Limit: defaultPage, MaxLimit: MaxPage, ParseCursor: parseCursor},
 		jsondec.Warnings{Limit: h.MaxWarnings},
 	}
+	given := make(map[string]string)
 	for k, v := range c.HTTP.QueryArgs().All() {
 		switch name, value := string(k), string(v); {
 		case value == "" && mayBeEmpty(name):
@@ -50,7 +51,10 @@ func readList[K any](h *Handlers, c *web.Call, parseCursor func(string) (K, bool
 				return nil, err
 			} else if !known {
 				q.warnings.UnknownParameter(name)
+			} else if earlier, isRepeated := given[name]; isRepeated && earlier != value && name != "account_id" {
+				q.warnings.Warn(name + " " + problem.Quote([]byte(earlier)) + " is ignored, because only the last value of a parameter counts")
 			}
+			given[name] = value
 		}
 	}
 	return q, nil

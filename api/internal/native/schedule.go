@@ -84,6 +84,7 @@ func (h *Handlers) storeSchedule(c *web.Call, id string, whole bool) error {
 	if size := in.Field("body_bytes"); size.Given() && string(size.Raw) != "0" && q.send != nil && !fields.ParseBody(q.send, 0).Has("body") {
 		in.Warn("the schedule now sends no body: its send was replaced by one that was read from the API, which shows neither body nor headers")
 	}
+	target, method := skipShownFields(in)
 	w, err := in.Finish()
 	switch {
 	case err != nil:
@@ -123,6 +124,9 @@ func (h *Handlers) storeSchedule(c *web.Call, id string, whole bool) error {
 		if send != nil && s.Send.QStash.Enabled {
 			w.Warn("the schedule came from /v2, and its runs no longer have QStash's headers, signature and redaction; send_change keeps them")
 		}
+		next := cmp.Or(send, &s.Send)
+		warnOfEditedCopy(w, "target", target, s.Send.Target.URL, next.Target.URL)
+		warnOfEditedCopy(w, "method", method, s.Send.Method, next.Method)
 		if send != nil {
 			sendreq.KeepMasked(&s.Send, send, w)
 		}
@@ -150,6 +154,28 @@ func (h *Handlers) storeSchedule(c *web.Call, id string, whole bool) error {
 		status = fasthttp.StatusCreated
 	}
 	return jsonenc.RespondLine(c.HTTP, status, showSchedule(c, &s, false, w))
+}
+
+// skipShownFields keeps the server's own fields from causing warnings, if a body is a schedule that was read
+// from the API. It returns the two that repeat fields of the send.
+func skipShownFields(in *fields.Body) (target, method []byte) {
+	if !in.Has("created_at") {
+		return nil, nil
+	}
+	for _, name := range []string{
+		"id", "in_words", "updated_at", "next_run_at", "next_runs", "waiting_for", "runs", "last_missed_at", "last_run",
+		"key_id", "warnings", "recent_runs", "qstash",
+	} {
+		in.Field(name)
+	}
+	return in.Field("target").Raw, in.Field("method").Raw
+}
+
+// warnOfEditedCopy warns if a caller has changed the copy of a send's field, instead of the field itself.
+func warnOfEditedCopy(w *jsondec.Warnings, name string, raw []byte, inSends ...string) {
+	if len(raw) > 0 && raw[0] == '"' && !slices.Contains(inSends, string(jsondec.Unquote(raw))) {
+		w.Warn(fmt.Sprintf("%s is ignored: change send.%[1]s instead", name))
+	}
 }
 
 // warnOfLostZone warns if an expression names a zone, and is replaced by one that does not.

@@ -511,7 +511,7 @@ components:
       examples: [{source: account, max_attempts: 15, backoff: exponential, base_delay_ms: 1000, max_delay_ms: 3600000, jitter: full, timeout_ms: 10000, respect_retry_after: true, retry_on: [409]}]
     Send:
       type: object
-      description: 'A request to deliver. Its fields, also those of nested objects, may be named in camel case, such as `idempotencyKey`. Such a field is ignored and listed in `warnings` if its value is invalid, or if it is also given in snake case.'
+      description: 'A request to deliver. Its fields, also those of nested objects, may be named in camel case, such as `idempotencyKey`. Such a field is ignored and listed in `warnings` if its value is invalid, or if it is also given in snake case. The server also reads a fractional or negative delay, a time as a Unix number, and a key as a whole number.'
       required: [target]
       properties:
         target: {type: string, description: 'URL to deliver to: https unless the server allows http. Its host must be covered by a verified domain.', maxLength: 2048, format: uri}

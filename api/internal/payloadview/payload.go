@@ -53,8 +53,11 @@ func redacted(value []byte) []byte {
 }
 
 // IsMask reports whether a header's value is one that Headers shows in place of the real one.
-func IsMask(value string) bool {
-	return value == weburl.Masked || len(value) == len(redactedPrefix)+2*sha256.Size && strings.HasPrefix(value, redactedPrefix)
+func IsMask(value string) bool { return value == weburl.Masked || IsRedacted(value) }
+
+// IsRedacted reports whether a value is shown in place of a redacted one.
+func IsRedacted(value string) bool {
+	return len(value) == len(redactedPrefix)+2*sha256.Size && strings.HasPrefix(value, redactedPrefix)
 }
 
 // maxRedactionBytes bounds the list of redacted fields, which is stored with each delivery.

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"strconv"
 
+	"github.com/go-json-experiment/json/jsontext"
 	"github.com/valyala/fasthttp"
 
 	"github.com/harepost/harepost/api/internal/jsondec"
@@ -29,6 +30,11 @@ func SplitLines(body []byte, maxSends int) (raw [][]byte, err error) {
 		}
 	}
 	return raw, nil
+}
+
+// IsArray reports whether a body is one JSON array, whatever its Content-Type says.
+func IsArray(body []byte) bool {
+	return jsontext.Value(body).Kind() == '[' && jsontext.Value(body).IsValid(jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
 }
 
 // SplitArray splits a JSON array. A syntax error anywhere fails the whole array.

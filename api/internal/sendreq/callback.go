@@ -19,7 +19,7 @@ func (r *Request) readCallback(field string) (*engine.Callback, error) {
 	}
 	outer := r.sendFields
 	defer func() { r.sendFields = outer }()
-	r.sendFields = sendFields{prefix: field + "."}
+	r.sendFields = sendFields{prefix: field + ".", isCamelCase: outer.isCamelCase, refusesPastDelay: outer.refusesPastDelay}
 	r.setDefaults()
 	err := r.readFields(field, callbackSpellings, func(name []byte) (err error) {
 		switch string(name) {

@@ -99,7 +99,9 @@ func (r *Request) findValues(field string, spellings []spelling) (map[string]jso
 // tryField reads and checks one value. After an error, the send and its warnings are as before.
 func (r *Request) tryField(name []byte, read, check func(name []byte) error) error {
 	fields, warnings := r.sendFields, r.Warnings
+	r.isCamelCase = true
 	err := read(name)
+	r.isCamelCase = fields.isCamelCase
 	if err == nil {
 		fieldsRead, warningsRead := r.sendFields, r.Warnings
 		if check != nil {

@@ -88,3 +88,51 @@ func TestPayloadWithoutBodyIsRefused(t *testing.T) {
 		}
 	}
 }
+
+func TestComputedValuesAreReadInEitherSpelling(t *testing.T) {
+	check := func(members, sameAs, warning string) {
+		t.Helper()
+		got := mustDecode(t, with(members))
+		checkSameSend(t, members, got, mustDecode(t, with(sameAs)))
+		if w := got.Warnings.List; len(w) != min(1, len(warning)) || !strings.Contains(strings.Join(w, ""), warning) {
+			t.Errorf("%s: the warnings are %q, want %q", members, w, warning)
+		}
+	}
+	both := func(snake, sameAs, warning string) {
+		t.Helper()
+		check(snake, sameAs, warning)
+		check(spell(snake)[0].camel, sameAs, warning)
+	}
+	const callback = `"callback":{"target":"https://example.com"`
+	both(`"delay_ms":3599999.01`, `"delay_ms":3600000`, "")
+	both(`"delay_ms":1e-3`, `"delay_ms":1`, "")
+	both(`"delay_ms":-0.4`, "", "delay_ms is negative")
+	both(callback+`,"delay_ms":-12}`, callback+"}", "callback.delay_ms is negative")
+	both(`"delivery":{"base_delay_ms":1499.5,"timeout_ms":2000.1}`, `"delivery":{"base_delay_ms":1500,"timeout_ms":2001}`, "")
+	for _, number := range []string{"1781136000", "1781136000000", "1781136000.000", "1.781136E9"} {
+		both(`"not_before":`+number, `"not_before":"2026-06-11T00:00:00Z"`, "")
+		both(`"expires_at":`+number, `"expires_at":"2026-06-11T00:00:00Z"`, "")
+	}
+	both(`"idempotency_key":12345678901234567890123,"ordering_key":-7,"flow_key":4711.0`, `"idempotency_key":"12345678901234567890123","ordering_key":"-7","flow_key":"4711"`, "")
+
+	// Only camel case would be dropped.
+	check(`"notBefore":"2026-06-11T00:00:00.0000000"`, `"not_before":"2026-06-11T00:00:00Z"`, "read as UTC")
+	check(`"expiresAt":"2026-06-11 00:00:00"`, `"expires_at":"2026-06-11T00:00:00Z"`, "read as UTC")
+	check(`"delayMs":"5000"`, `"delay_ms":5000`, "")
+	mustRefuse(t, with(`"not_before":"2026-06-11T00:00:00"`), "not_before")
+	mustRefuse(t, with(`"delivery":{"maxAttempts":2},"delay_ms":"5000"`), "delay_ms")
+
+	for _, unusable := range []string{`"idempotency_key":0`, `"ordering_key":0`, `"flow_key":1.5`, `"idempotency_key":1e21`, `"not_before":0`, `"expires_at":"0001-01-01T00:00:00"`} {
+		check(spell(unusable)[0].camel, "", "ignored")
+		mustRefuse(t, with(unusable), strings.Split(unusable, `"`)[1])
+	}
+}
+
+func TestChangeAndScheduleRefuseANegativeDelay(t *testing.T) {
+	_, _, changeErr := newParser().ReadChange(0, []byte(`{"delay_ms":-0.5}`), false, testNow)
+	r := newParser().Acquire(0, []byte(with(`"delay_ms":-5`)))
+	defer r.Release()
+	if _, scheduleErr := r.DecodeScheduled(testNow); changeErr == nil || scheduleErr == nil {
+		t.Errorf("the change has the error %v, and the schedule %v", changeErr, scheduleErr)
+	}
+}

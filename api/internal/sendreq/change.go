@@ -32,6 +32,7 @@ type changeRequest struct {
 func (p *Parser) ReadChange(account engine.AccountID, body []byte, isJob bool, now time.Time) (engine.Change, jsondec.Warnings, error) {
 	r := changeRequest{Request: p.Acquire(account, body), isJob: isJob}
 	defer r.Release()
+	r.refusesPastDelay = true
 	r.change = engine.Change{MaxURLChars: p.Targets.MaxChars, MaxHeaders: p.Headers, MaxHeaderBytes: p.HeadersBytes}
 	err := r.ReadBody(r.readChangeField)
 	if err == nil {

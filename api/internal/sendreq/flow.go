@@ -17,7 +17,7 @@ const MaxFlowKeyChars = 255
 var FlowKeyRule = "it must have 1 to " + strconv.Itoa(MaxFlowKeyChars) + " printable characters, without a space at either end"
 
 func (r *Request) readFlowKey() error {
-	key, given, err := r.ReadString("flow_key")
+	key, given, err := r.readKey("flow_key")
 	if err != nil || !given {
 		return err
 	}

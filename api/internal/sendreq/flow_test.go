@@ -26,7 +26,7 @@ func TestSendFlow(t *testing.T) {
 	mustRefuse(t, with(`"flow_key":" a"`), "flow_key")
 	mustRefuse(t, with(`"flow_key":"a\n"`), "flow_key")
 	mustRefuse(t, with(`"flow_key":"`+longest+`x"`), "flow_key")
-	mustRefuse(t, with(`"flow_key":7`), "flow_key", "a number")
+	mustRefuse(t, with(`"flow_key":7.5`), "flow_key", "a number")
 	mustRefuse(t, with(`"rate":1`), "rate", "needs a flow_key")
 	mustRefuse(t, with(`"parallelism":1,"flow_key":null`), "parallelism", "needs a flow_key")
 	for _, bad := range []string{"0", "-1", "0.0009", "100000.1", "1e400", `"5"`, "true"} {

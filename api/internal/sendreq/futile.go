@@ -33,14 +33,21 @@ func (p *Parser) warnOfEndedOriginal(account engine.AccountID, id engine.Deliver
 	w.Warn("nothing will be sent, because this is a duplicate of " + id.String() + ", which " + end + ": send it with a new key, or replay that delivery")
 }
 
-// warnOfMaskedSend warns of the headers of a send and of its callbacks that were copied from a response of the
+// warnOfMaskedSend warns of the parts of a send and of its callbacks that were copied from a response of the
 // API, which has a mask in place of their values.
 func warnOfMaskedSend(s *engine.Send, w *jsondec.Warnings) {
 	warnOfMasks(s.Headers, w)
+	warnOfRedactedBody(s.Body, w)
 	for _, callback := range [...]*engine.Callback{s.Callback, s.FailureCallback} {
 		if callback != nil {
 			warnOfMasks(callback.Headers, w)
 		}
+	}
+}
+
+func warnOfRedactedBody(body []byte, w *jsondec.Warnings) {
+	if payloadview.IsRedacted(alias(body)) {
+		w.Warn("the body is the mask that the API shows in place of a redacted body, and is sent as it is: give the real body")
 	}
 }
 
@@ -57,6 +64,7 @@ func warnOfMasks(headers []engine.Header, w *jsondec.Warnings) {
 //
 // A credential that the account may not send was dropped by the parser, so it cannot be kept either.
 func KeepMasked(old, send *engine.ScheduledSend, w *jsondec.Warnings) {
+	warnOfRedactedBody(send.Body, w)
 	staysRedacted := old.QStash.Redact == "" || old.QStash.Redact == send.QStash.Redact // or the kept value could be read
 	keepMasked(old.Headers, send.Headers, staysRedacted && isSameOrigin(&old.Target, &send.Target) && old.QStash.Group == send.QStash.Group, w)
 	keepInCallback := func(old, callback *engine.Callback) {

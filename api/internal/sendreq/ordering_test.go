@@ -24,7 +24,7 @@ func TestSendOrdering(t *testing.T) {
 	mustRefuse(t, with(`"ordering_key":""`), "ordering_key", "1 to 255")
 	mustRefuse(t, with(`"ordering_key":" k"`), "ordering_key", "space", `ordering_key is " k"`)
 	mustRefuse(t, with(`"ordering_key":"a\n"`), "ordering_key", "printable")
-	mustRefuse(t, with(`"ordering_key":7`), "ordering_key", "a number", "a string")
+	mustRefuse(t, with(`"ordering_key":7.5`), "ordering_key", "a number", "a string")
 	mustRefuse(t, with(`"ordering_key":"k","on_failure":"stop"`), "on_failure", "stop", "block or skip")
 	mustRefuse(t, with(`"ordering_key":"k","on_failure":true`), "on_failure", "a string")
 	mustRefuse(t, with(`"on_failure":"block"`), "on_failure", "ordering_key")

@@ -109,8 +109,16 @@ func (r *Request) timeoutLimit() time.Duration {
 
 // readClamped reads a number and moves it into its range; null leaves n unchanged.
 func (r *Request) readClamped(field string, n *int64, lowest, highest int64) error {
-	v, given, err := r.ReadInt(field)
-	if given {
+	parse := jsondec.ParseInt
+	if strings.HasSuffix(field, "_ms") {
+		parse = jsondec.ParseRoundedUp
+	}
+	number, err := r.Value()
+	if err != nil || number.Kind() == 'n' {
+		return err
+	}
+	v, err := parse(field, number)
+	if err == nil {
 		*n = min(max(v, lowest), highest)
 		if *n != v {
 			text := fmt.Sprintf("%s is treated as %d: the range is %d to %d", field, *n, lowest, highest)

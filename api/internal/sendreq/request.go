@@ -54,6 +54,9 @@ type sendFields struct {
 	scheduled   bool   // the send is a schedule's
 	prefix      string // of the fields' names, inside a callback
 	onlyPolicy  bool   // the body is a policy, not a send
+
+	isCamelCase      bool // the current field, or its object, is dropped if it is unusable
+	refusesPastDelay bool // a negative delay is a mistake, and not a due time that has just passed
 }
 
 // Release drops all references to the request and returns r to the pool.
@@ -106,12 +109,12 @@ func (r *Request) readField(name []byte) (err error) {
 	case "retry_delay":
 		err = r.readRetryDelay()
 	case "idempotency_key":
-		if r.key, _, err = r.ReadString("idempotency_key"); r.HalfPair && bytes.ContainsRune(r.key, utf8.RuneError) {
+		if r.key, _, err = r.readKey("idempotency_key"); r.HalfPair && bytes.ContainsRune(r.key, utf8.RuneError) {
 			// Keys that differ only in the truncated character would collide.
 			err = problem.Refused("idempotency_key", "it has half a surrogate pair, where a character was cut")
 		}
 	case "ordering_key":
-		r.orderingKey, r.hasOrderingKey, err = r.ReadString("ordering_key")
+		r.orderingKey, r.hasOrderingKey, err = r.readKey("ordering_key")
 	case "queue":
 		err = r.readQueue()
 	case "credential":
@@ -265,27 +268,6 @@ func (r *Request) AddLabel(field string, label []byte) error {
 	}
 	r.Send.Labels = append(r.Send.Labels, alias(label))
 	return nil
-}
-
-func (r *Request) readDelay() error {
-	n, given, err := r.ReadInt(r.path("delay_ms"))
-	if err != nil || !given {
-		return err
-	}
-	if n < 0 || n > r.parser.MaxDelay.Milliseconds() {
-		return problem.Invalid(r.path("delay_ms"), strconv.FormatInt(n, 10), "from 0 to "+strconv.FormatInt(r.parser.MaxDelay.Milliseconds(), 10))
-	}
-	r.delay = time.Duration(n) * time.Millisecond
-	return nil
-}
-
-// readDate reads a time; the zero time means null.
-func (r *Request) readDate(field string) (time.Time, error) {
-	v, given, err := r.ReadString(field)
-	if err != nil || !given {
-		return time.Time{}, err
-	}
-	return jsondec.ParseTime(field, alias(v))
 }
 
 // explained returns p with err as its detail.

@@ -38,7 +38,7 @@ func ExplainCron(field string, err error) error {
 
 // DecodeScheduled is Decode for the send of a schedule. It returns the send's delay.
 func (r *Request) DecodeScheduled(now time.Time) (time.Duration, error) {
-	r.scheduled = true
+	r.scheduled, r.refusesPastDelay = true, true
 	err := r.Decode(nil, now)
 	return r.delay, err
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"slices"
 	"strings"
+	"unicode"
 
 	"github.com/go-json-experiment/json/jsontext"
 
@@ -12,20 +13,25 @@ import (
 	"github.com/harepost/harepost/internal/textfile"
 )
 
-// DryRunNames are the spellings of the parameter, and of the body's field, that asks for a dry run.
-var DryRunNames = []string{"dry_run", "dryRun"}
-
 var errNoDryRun = problem.Refused("dry_run", "this route has no dry run, so nothing was done; leave it out to carry out the request")
+
+// DryRunIgnored is the warning of a route that changes one thing.
+const DryRunIgnored = "dry_run is ignored, because this route has no dry run"
+
+// LacksDryRun reports whether a call does its work although the request may ask for a dry run.
+func (c *Call) LacksDryRun() bool {
+	return !c.Reads && c.Route.Flags&(DryRun|ForeignQuery|ForeignBody) == 0
+}
 
 // CheckDryRun refuses a dry run at a route that would do the real work in bulk, and warns at a route that
 // changes one thing. It reads only the query of the latter, because sends are among them.
 func (c *Call) CheckDryRun() error {
-	switch flags := c.Route.Flags; {
-	case c.Reads || flags&(DryRun|ForeignQuery|ForeignBody) != 0:
-	case flags&Bulk != 0 && c.AsksDryRun():
+	switch {
+	case !c.LacksDryRun():
+	case c.Route.Flags&Bulk != 0 && c.AsksDryRun():
 		return errNoDryRun
 	case c.queryAsksDryRun():
-		c.Warn("dry_run is ignored, because this route has no dry run")
+		c.Warn(DryRunIgnored)
 	}
 	return nil
 }
@@ -37,7 +43,7 @@ func (c *Call) AsksDryRun() bool {
 	if body := jsondec.NewReader(textfile.UTF8(c.HTTP.PostBody())); body.Peek() == '{' {
 		_ = body.Members(func(name jsontext.Value) error { // the handler reports a malformed body
 			value, err := body.Value()
-			asks = asks || isDryRun(jsondec.Unquote(name), bytes.Trim(value, `"`))
+			asks = asks || IsDryRun(jsondec.Unquote(name), value)
 			return err
 		})
 	}
@@ -49,13 +55,29 @@ func (c *Call) queryAsksDryRun() bool {
 		return false
 	}
 	for name, value := range c.HTTP.QueryArgs().All() {
-		if isDryRun(name, value) {
+		if IsDryRun(name, value) {
 			return true
 		}
 	}
 	return false
 }
 
-func isDryRun(name, value []byte) bool {
-	return slices.Contains(DryRunNames, string(name)) && !slices.Contains([]string{"false", "0", "null"}, strings.ToLower(string(value)))
+// IsDryRun reports whether a parameter, or a field with its JSON value, asks for a dry run.
+func IsDryRun(name, value []byte) bool {
+	return IsDryRunName(name) && !slices.Contains([]string{"false", "0", "null", "no", "off"}, strings.ToLower(string(bytes.Trim(value, `"`))))
+}
+
+// IsDryRunName reports whether a name is dry_run, whatever its case, hyphens and underscores.
+func IsDryRunName(name []byte) bool {
+	rest := "dryrun"
+	for _, c := range name {
+		switch {
+		case c == '-' || c == '_':
+		case rest != "" && unicode.ToLower(rune(c)) == rune(rest[0]):
+			rest = rest[1:]
+		default:
+			return false
+		}
+	}
+	return rest == ""
 }

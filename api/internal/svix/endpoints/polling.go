@@ -4,6 +4,7 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/valyala/fasthttp"
@@ -209,12 +210,30 @@ func putDestination(c *rest.Call) error {
 	e, created, err := update(c, !partial, restriction{}, func(c *rest.Call, e *fanout.Endpoint) error {
 		e.Polling, e.Version = true, max(e.Version, 1)
 		set(s, &e.Disabled, status.Text() == "disabled", "status")
+		if !in.Field("eventTypes").Given() {
+			s.ignoreUnknownFilterTypes(c, e)
+		}
 		return s.applySelection(c, e)
 	})
 	if err != nil {
 		return err
 	}
 	return jsonenc.Respond(c.HTTP, rest.CreatedOrOK(created), showDestination(&e))
+}
+
+// ignoreUnknownFilterTypes leaves a destination's event types as they are if filterTypes has one that it
+// cannot subscribe to. Releases up to 0.6.0 accept such a request, because they ignore the field.
+func (s *settings) ignoreUnknownFilterTypes(c *rest.Call, e *fanout.Endpoint) {
+	for _, name := range s.values.EventTypes {
+		if c.App.Inbox(private.Key{}) != nil || slices.Contains(e.EventTypes, name) {
+			continue
+		}
+		if t, err := c.EventType(name); errors.Is(err, rest.ErrNotFound) || t.Archived {
+			c.Warn("filterTypes is ignored, because the event type " + problem.Quote([]byte(name)) + " does not exist or is archived: create it, and set eventTypes")
+			s.values.EventTypes = e.EventTypes
+			return
+		}
+	}
 }
 
 // ReadForwarding reads the URL of an inbox's first endpoint, and returns that endpoint or nil.

@@ -2,6 +2,7 @@ package server
 
 import (
 	"crypto/tls"
+	"io"
 	"log/slog"
 	"net"
 	"os"
@@ -33,6 +34,22 @@ func TestTLSHandshakeTimesOut(t *testing.T) {
 		}
 		if took := time.Since(began); took != handshakeTimeout {
 			t.Errorf("the handshake timed out after %s, want %s", took, handshakeTimeout)
+		}
+	})
+}
+
+func TestPlainHTTPAtTheTLSPortGetsAResponse(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		near, far := net.Pipe()
+		go func() {
+			defer near.Close()
+			if n, err := (&tlsConn{Conn: tls.Server(near, &tls.Config{})}).Read(make([]byte, 1)); n > 0 || err == nil {
+				t.Error("the plain request was passed on")
+			}
+		}()
+		_, _ = io.WriteString(far, "GET /readyz HTTP/1.1\r\nHost: x\r\n\r\n")
+		if got, _ := io.ReadAll(far); !strings.HasPrefix(string(got), "HTTP/1.1 400 ") || !strings.Contains(string(got), "use https://") {
+			t.Errorf("the response is %q", got)
 		}
 	})
 }

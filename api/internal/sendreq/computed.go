@@ -1,0 +1,86 @@
+package sendreq
+
+import (
+	"bytes"
+	"regexp"
+	"strconv"
+	"time"
+
+	"github.com/harepost/harepost/api/internal/jsondec"
+	"github.com/harepost/harepost/api/internal/problem"
+	"github.com/harepost/harepost/internal/pasted"
+)
+
+// This file reads delays, times and keys as programs compute them. An unusable value in camel case is
+// dropped instead of refused, so there every value with a clear meaning is read.
+
+var (
+	quotedNumber = regexp.MustCompile(`^"-?\d+(\.\d+)?"$`)
+	numericKey   = regexp.MustCompile(`^(-?[1-9]\d*)(\.0+)?$`) // 0 is how .NET and Go write an unset value
+)
+
+func (r *Request) readDelay() error {
+	field := r.path("delay_ms")
+	v, err := r.Value()
+	if err != nil || v.Kind() == 'n' {
+		return err
+	}
+	if r.isCamelCase && quotedNumber.Match(v) {
+		v = bytes.Trim(v, `"`)
+	}
+	n, err := jsondec.ParseRoundedUp(field, v)
+	switch maxMillis := r.parser.MaxDelay.Milliseconds(); {
+	case err != nil:
+		return err
+	case n < 0 && !r.refusesPastDelay:
+		r.Warn(field + " is negative, so there is no delay")
+	case n < 0 || n > maxMillis:
+		return problem.Invalid(field, strconv.FormatInt(n, 10), "from 0 to "+strconv.FormatInt(maxMillis, 10))
+	}
+	r.delay = time.Duration(max(n, 0)) * time.Millisecond
+	return nil
+}
+
+// readDate reads a time; the zero time means null.
+func (r *Request) readDate(field string) (time.Time, error) {
+	if c := r.Peek(); '1' <= c && c <= '9' {
+		return r.readUnixTime(field)
+	}
+	v, given, err := r.ReadString(field)
+	if err != nil || !given {
+		return time.Time{}, err
+	}
+	t, err := jsondec.ParseTime(field, alias(v))
+	if err != nil && r.isCamelCase {
+		if inUTC, err := pasted.Time(alias(v), time.UTC); err == nil && inUTC.Year() > 1 { // the year 1 is an unset value
+			r.Warn(field + " has no time zone, and is read as UTC: add Z or an offset")
+			return inUTC, nil
+		}
+	}
+	return t, err
+}
+
+func (r *Request) readUnixTime(field string) (time.Time, error) {
+	v, err := r.Value()
+	if err != nil {
+		return time.Time{}, err
+	}
+	digits := alias(v)
+	if n, err := strconv.ParseFloat(digits, 64); err == nil && bytes.ContainsAny(v, "eE") { // as Java writes a double
+		digits = strconv.FormatFloat(n, 'f', -1, 64)
+	}
+	return jsondec.ParseTime(field, digits)
+}
+
+// readKey reads a string, or the digits of a whole number; given is false for null.
+func (r *Request) readKey(field string) (key []byte, given bool, err error) {
+	if r.Peek() != '"' {
+		ahead := r.Reader
+		v, _ := ahead.Value() // ReadString reports its error
+		if number := numericKey.FindSubmatch(v); number != nil {
+			r.Reader = ahead
+			return number[1], true, nil
+		}
+	}
+	return r.ReadString(field)
+}
