@@ -326,7 +326,7 @@ func TestBulkRejectsMistypedRequests(t *testing.T) {
 	query("?host=", "host", "empty")
 	query("?host=a.example:8443", "host", "without a scheme or a port")
 	query("?host=a.example&host=b.example", "host", "twice")
-	query("?label=a&dryrun=true", "unknown", "dryrun")
+	query("?label=a&dry_rnu=true", "unknown", "dry_rnu")
 	query("?label=a&dry_run=", "dry_run")
 	query("?label=a&dry_run=1", "dry_run", "true or false")
 	query("?label=a&limit=1", "unknown", "limit")

@@ -133,6 +133,12 @@ func (c *Checker) check(method string, item *openapi3.PathItem, status int, head
 		}
 	}
 	maps.Copy(documented, response.Value.Headers)
+	if method == http.MethodOptions && status >= http.StatusInternalServerError { // a failed health check keeps the headers of OPTIONS
+		header = header.Clone()
+		for _, name := range []string{"Allow", "Access-Control-Allow-Methods", "Access-Control-Max-Age", "Vary"} {
+			header.Del(name)
+		}
+	}
 	for name := range header {
 		if name == "Cache-Control" && header.Get(name) == "no-store" && acceptsSession(op) {
 			continue // the document's introduction describes it
