@@ -131,7 +131,7 @@ func TestErrorsHaveDocumentedStatus(t *testing.T) {
 		f(sendBody(in.url, `"metadata":[1]`), "metadata", "object")
 		f(sendBody(in.url, `"delivery":{"backoff":"linear"}`), "delivery.backoff", "linear", "fixed")
 		f(sendBody(in.url, `"delivery":{"max_attempts":"3"}`), "delivery.max_attempts", "string")
-		f(sendBody(in.url, `"delivery":{"base_delay_ms":1.5}`), "delivery.base_delay_ms", "1.5")
+		f(sendBody(in.url, `"delivery":{"max_attempts":1.5}`), "delivery.max_attempts", "1.5")
 		f(sendBody(in.url, `"headers":{"X-A":"b\r\nX-C: d"}`), "headers.X-A")
 		f(sendBody(in.url, `"idempotency_key":"`+strings.Repeat("k", 256)+`"`), "idempotency_key", "255")
 		f(sendBody("https://api.your-app.com/"+strings.Repeat("a", 2048), ""), "2048")

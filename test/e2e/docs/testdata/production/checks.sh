@@ -22,7 +22,7 @@ call -f $site/api/v1/app/acme/endpoint -H "X-Harepost-Token: ${link#*key=}" -d '
 call -fi $site/api/v1/app/acme/endpoint -H "Authorization: Bearer $key" -d '{"url":"http://10.0.0.5:3000/internal/admin"}' | has 'no message will arrive'
 harepost messages send acme order.paid --data '{"order":1}'
 arrives 'customer.example.com /acme .*order'
-timeout 30 sh -c 'until harepost status --kind endpoint_failing | grep "internal/admin"; do sleep 0.1; done'
+timeout 30 sh -c 'until harepost endpoints failing --all --json | grep "internal/admin"; do sleep 0.1; done'
 if grep internal/admin /var/log/nginx/requests; then exit 1; fi
 
 # Stripe's event reaches the handler, with a signature.
