@@ -26,7 +26,6 @@ import (
 // the guard shows up as a connection to the trap and cannot reach a real host.
 func TestNoForbiddenConnection(t *testing.T) {
 	t.Parallel()
-	harnesstest.Need(t, "ip")
 	needIPv6(t)
 	runInNamespace(t, "TestInsideNamespace")
 }
@@ -47,18 +46,14 @@ func runInNamespace(t *testing.T, test string) {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute)
 	defer cancel()
-	cmd := exec.CommandContext(ctx, "/proc/self/exe", "-test.run=^"+test+"$", "-test.v")
+	// Ubuntu 24.04 lets a user create a namespace, but denies every capability in it.
+	harnesstest.Need(t, "ip")
+	if out, err := commandInNamespace(ctx, "ip", "link", "set", "lo", "up").CombinedOutput(); err != nil {
+		harnesstest.Missing(t, "run as root, or where a user may configure a network namespace: %v: %s", err, out)
+	}
+	cmd := commandInNamespace(ctx, "/proc/self/exe", "-test.run=^"+test+"$", "-test.v")
 	cmd.Env = append(os.Environ(), insideVariable+"=1")
-	cmd.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNET}
-	if os.Getuid() != 0 {
-		cmd.SysProcAttr.Cloneflags |= syscall.CLONE_NEWUSER
-		cmd.SysProcAttr.UidMappings = []syscall.SysProcIDMap{{ContainerID: 0, HostID: os.Getuid(), Size: 1}}
-		cmd.SysProcAttr.GidMappings = []syscall.SysProcIDMap{{ContainerID: 0, HostID: os.Getgid(), Size: 1}}
-	}
 	out, err := cmd.CombinedOutput()
-	if errors.Is(err, syscall.EPERM) || errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EINVAL) {
-		harnesstest.Missing(t, "run where network namespaces are allowed: %v", err)
-	}
 	if err != nil || !strings.Contains(string(out), "--- PASS: "+test+" ") {
 		t.Fatalf("inside the namespace: %v\n%s", err, out)
 	}
@@ -67,6 +62,17 @@ func runInNamespace(t *testing.T, test string) {
 			t.Log(note)
 		}
 	}
+}
+
+func commandInNamespace(ctx context.Context, name string, args ...string) *exec.Cmd {
+	cmd := exec.CommandContext(ctx, name, args...)
+	cmd.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNET}
+	if os.Getuid() != 0 {
+		cmd.SysProcAttr.Cloneflags |= syscall.CLONE_NEWUSER
+		cmd.SysProcAttr.UidMappings = []syscall.SysProcIDMap{{ContainerID: 0, HostID: os.Getuid(), Size: 1}}
+		cmd.SysProcAttr.GidMappings = []syscall.SysProcIDMap{{ContainerID: 0, HostID: os.Getgid(), Size: 1}}
+	}
+	return cmd
 }
 
 // trap accepts connections on every address, responds with 200 and records the addresses reached.

@@ -41,12 +41,14 @@ jobs:
           go-version: "1.26"
           check-latest: true
           cache: false # it would be one cache for all jobs, which compile with different flags
-      - uses: actions/cache@v4
+      - uses: actions/cache@v5
         with:
           path: |
             ~/.cache/go-build
             ~/go/pkg/mod
           key: ${{ matrix.name }}-${{ steps.go.outputs.go-version }}-${{ hashFiles('**/go.sum') }}
+      - name: Let the tests configure their network namespaces
+        run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
       - run: make -k ${{ matrix.targets }}
 
   everything:
@@ -68,5 +70,7 @@ jobs:
           go-version: "1.26"
           check-latest: true
           cache: false
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
+      - name: Remove Helm 3, so that .ci/run installs Helm 4
+        run: sudo rm -f "$(command -v helm)"
       - run: sudo env PATH="$PATH" ${{ matrix.command }}

@@ -29,7 +29,9 @@ jobs:
           go-version: "1.26"
           check-latest: true
           cache: false
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
+      - name: Remove Helm 3, so that .ci/run installs Helm 4
+        run: sudo rm -f "$(command -v helm)"
       - name: Look for known vulnerabilities
         run: make vuln
         env:
