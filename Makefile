@@ -145,7 +145,7 @@ cross: ## release: compile the program and all tests for macOS and Windows, or P
 		go build $(CROSSFLAGS) -ldflags='-s -w' -o /dev/null ./cmd/harepost; \
 	done
 
-cross-types: ## checks: only type-check them, in a fraction of the time
+cross-types: ## checks: type-check the program and all tests for macOS and Windows, without compiling them
 	@go build -C tools -o ../bin/typecheck ./typecheck
 	@set -e; for platform in $(PLATFORMS); do \
 		echo "type-check for $$platform"; \

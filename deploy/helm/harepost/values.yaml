@@ -50,7 +50,7 @@ persistence:
   size: 20Gi
   # Default: the default class.
   storageClass: ""
-  # ReadWriteOnce for drivers without ReadWriteOncePod.
+  # ReadWriteOnce for drivers without ReadWriteOncePod, and for Kubernetes below 1.32.
   accessMode: ReadWriteOncePod
   # The volume is mounted at /data.
   dataDir: /data/harepost
