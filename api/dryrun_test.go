@@ -105,5 +105,6 @@ func TestDryRunInTheUsersOwnDataIsUntouched(t *testing.T) {
 	must.Equal(t, "the batch's body", target.next(t).body, body)
 	s.do("POST", "/api/v1/app/shop/msg/expunge-all-contents", key, `{"dryRun":false}`).want(202)
 	s.do("POST", "/v1/queues?dry_run=true", key, `{"name":"a"}`).wantWarning(201, "dry_run is ignored")
+	s.do("DELETE", "/v1/dead-letters?all=true&dry-run=off", key, "").want(202)
 	s.do("DELETE", "/v1/dead-letters?all=true", key, `{"dry_run":false,"label":"a"}`).refused(400, "request has a body")
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/harepost/harepost/internal/condition"
 	"github.com/harepost/harepost/test/must"
 )
 
@@ -39,10 +40,19 @@ func TestOutageOfABusyReceiverIsReportedInTwoMinutes(t *testing.T) {
 
 func TestLongPauseIsNotBlamedOnTheReceiver(t *testing.T) {
 	withCompany(t, func(c *company) {
+		c.perform(burst(1, fails, func(s *Send) { s.Policy.BaseDelay, s.Policy.Jitter = 10*time.Minute, JitterNone }), c.submit, 1)
 		c.perform(together(asksForPause(time.Hour), steady(1, works)), c.submit, 300)
 		if advice := c.warnings()[0].Advice; !strings.HasPrefix(advice, "Deliveries resume by themselves") {
 			c.t.Errorf("the advice is %q", advice)
 		}
+	})
+}
+
+func TestDelayedSendDoesNotEndAFailure(t *testing.T) {
+	withCompany(t, func(c *company) {
+		c.perform(burst(1, fails, func(s *Send) { s.Policy.MaxAttempts = 1 }), c.submit, 70)
+		c.perform(burst(1, works, func(s *Send) { s.NotBefore = time.Now().Add(time.Minute) }), c.submit, 20)
+		must.Equal(c.t, "warnings of the failure", len(c.conditionsOf(condition.DestinationFailing)), 1)
 	})
 }
 

@@ -94,7 +94,8 @@ func TestPausedPathResumesByItsListedName(t *testing.T) {
 	const host = "https://api.example.com:443"
 	for _, path := range []string{"/orders", "/"} {
 		s.run("destinations pause "+host+" --path "+path, exit.OK)
-		s.run("destinations resume "+host, exit.OK, host+path+" stays paused")
+		s.run("destinations pause "+host+"/", exit.OK)
+		s.run("destinations resume "+host+"/", exit.OK, host+path+" stays paused")
 		s.run("destinations list --state paused", exit.OK, host+path)
 		s.run("destinations resume "+host+path, exit.OK)
 		if out := s.run("destinations list --state paused", exit.OK); strings.Contains(out, host) {

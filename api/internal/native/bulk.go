@@ -176,7 +176,9 @@ func (k *bulkRequest) setParameter(name, value string) (err error) {
 	case name == "all":
 		k.allDead, err = parseBool(name, value)
 	case web.IsDryRunName([]byte(name)):
-		_, err = parseBool(name, value)
+		if value != "no" && value != "off" {
+			_, err = parseBool(name, value)
+		}
 	case name == "rate_per_second":
 		n, err := strconv.ParseInt(value, 10, 64)
 		if err != nil {

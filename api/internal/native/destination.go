@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -190,15 +191,16 @@ func (h *Handlers) changeDestinations(c *web.Call, change engine.DestinationChan
 	if err != nil {
 		return err
 	}
-	var pausedURLs []engine.Destination
+	var pausedAtHost []engine.Destination
 	if change.Paused != nil && !*change.Paused && ref.Host != "" && ref.Path == "" {
-		pausedURLs, _, err = h.Engine.Destinations(h.Context, c.Account, engine.DestinationQuery{State: engine.PausedDestination, Host: ref.Host, Limit: maxPageWithURLs})
+		pausedAtHost, _, err = h.Engine.Destinations(h.Context, c.Account, engine.DestinationQuery{State: engine.PausedDestination, Host: ref.Host, Limit: maxPageWithURLs})
 		if err != nil {
 			return err
 		}
 	}
-	for _, paused := range pausedURLs {
-		if paused.Name.IsURL() && paused.Name.Text == c.PathValue("host") { // the name of the root, as it is listed
+	isHostPaused := slices.ContainsFunc(pausedAtHost, func(d engine.Destination) bool { return d.Name.Text+"/" == c.PathValue("host") })
+	for _, paused := range pausedAtHost {
+		if !isHostPaused && paused.Name.IsURL() && paused.Name.Text == c.PathValue("host") { // the name of the root, as it is listed
 			ref.Path = "/"
 		} else if paused.Name.IsURL() && (ref.Port == 0 || ref.Port == paused.Name.Port()) {
 			w.Warn(paused.Name.Text + " stays paused until you resume it too")

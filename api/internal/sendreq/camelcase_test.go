@@ -109,7 +109,7 @@ func TestComputedValuesAreReadInEitherSpelling(t *testing.T) {
 	both(`"delay_ms":-0.4`, "", "delay_ms is negative")
 	both(callback+`,"delay_ms":-12}`, callback+"}", "callback.delay_ms is negative")
 	both(`"delivery":{"base_delay_ms":1499.5,"timeout_ms":2000.1}`, `"delivery":{"base_delay_ms":1500,"timeout_ms":2001}`, "")
-	for _, number := range []string{"1781136000", "1781136000000", "1781136000.000", "1.781136E9"} {
+	for _, number := range []string{"1781136000", "1781136000000", "1781136000.000", "1781136000000.5", "1.781136E9"} {
 		both(`"not_before":`+number, `"not_before":"2026-06-11T00:00:00Z"`, "")
 		both(`"expires_at":`+number, `"expires_at":"2026-06-11T00:00:00Z"`, "")
 	}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"regexp"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/harepost/harepost/api/internal/jsondec"
@@ -33,7 +34,7 @@ func (r *Request) readDelay() error {
 	case err != nil:
 		return err
 	case n < 0 && !r.refusesPastDelay:
-		r.Warn(field + " is negative, so there is no delay")
+		r.Warn(field + " is negative, and counts as 0")
 	case n < 0 || n > maxMillis:
 		return problem.Invalid(field, strconv.FormatInt(n, 10), "from 0 to "+strconv.FormatInt(maxMillis, 10))
 	}
@@ -61,6 +62,7 @@ func (r *Request) readDate(field string) (time.Time, error) {
 }
 
 func (r *Request) readUnixTime(field string) (time.Time, error) {
+	const unixMilliDigits = 13
 	v, err := r.Value()
 	if err != nil {
 		return time.Time{}, err
@@ -68,6 +70,9 @@ func (r *Request) readUnixTime(field string) (time.Time, error) {
 	digits := alias(v)
 	if n, err := strconv.ParseFloat(digits, 64); err == nil && bytes.ContainsAny(v, "eE") { // as Java writes a double
 		digits = strconv.FormatFloat(n, 'f', -1, 64)
+	}
+	if whole, _, _ := strings.Cut(digits, "."); len(whole) >= unixMilliDigits { // a fraction of a millisecond
+		digits = whole
 	}
 	return jsondec.ParseTime(field, digits)
 }

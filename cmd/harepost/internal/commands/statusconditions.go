@@ -116,7 +116,9 @@ func (s *survey) printCustomers(w io.Writer) {
 	}
 	if s.kind == "" && len(shown) > 0 {
 		printIndented(w, s.forServer(s.forAccount(condition.Command("status --kind", shown[0].kind))), p.Bold)
-		printIndented(w, s.forServer(s.forAccount(condition.Command("endpoints failing --all"))), p.Bold)
+		if shown[0].kind != condition.DeliveriesOverdue.Name { // such an endpoint accepts new messages
+			printIndented(w, s.forServer(s.forAccount(condition.Command("endpoints failing --all"))), p.Bold)
+		}
 	}
 }
 

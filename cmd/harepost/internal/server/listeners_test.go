@@ -28,11 +28,13 @@ func TestTLSHandshakeTimesOut(t *testing.T) {
 		near, far := net.Pipe()
 		defer far.Close()
 		began := time.Now()
-		conn := &tlsConn{Conn: tls.Server(near, cert.config())}
+		conn := newTLSConn(near, cert.config())
+		const idle = time.Minute
+		time.AfterFunc(idle, func() { _, _ = far.Write([]byte{0x16}) })
 		if _, err := conn.Read(make([]byte, 1)); err == nil {
 			t.Error("a byte was read from a client that sent none")
 		}
-		if took := time.Since(began); took != handshakeTimeout {
+		if took := time.Since(began) - idle; took != handshakeTimeout {
 			t.Errorf("the handshake timed out after %s, want %s", took, handshakeTimeout)
 		}
 	})
@@ -43,7 +45,7 @@ func TestPlainHTTPAtTheTLSPortGetsAResponse(t *testing.T) {
 		near, far := net.Pipe()
 		go func() {
 			defer near.Close()
-			if n, err := (&tlsConn{Conn: tls.Server(near, &tls.Config{})}).Read(make([]byte, 1)); n > 0 || err == nil {
+			if n, err := newTLSConn(near, &tls.Config{}).Read(make([]byte, 1)); n > 0 || err == nil {
 				t.Error("the plain request was passed on")
 			}
 		}()

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"bufio"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -24,17 +25,37 @@ func (l *tlsListener) Accept() (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &tlsConn{Conn: tls.Server(nc, l.config)}, nil
+	return newTLSConn(nc, l.config), nil
 }
 
-// A tlsConn is a tls.Conn with a handshake timeout.
+// A tlsConn is a tls.Conn with a handshake timeout. That counts from the first byte, because a load
+// balancer may open the connection long before.
 type tlsConn struct {
 	*tls.Conn
-	once sync.Once
+	socket peekedConn
+	once   sync.Once
 }
+
+// A peekedConn can wait for a byte without consuming it.
+type peekedConn struct {
+	net.Conn
+	in *bufio.Reader
+}
+
+// Read implements net.Conn. Reads that exceed the small buffer bypass it.
+func (c peekedConn) Read(p []byte) (int, error) { return c.in.Read(p) }
+
+func newTLSConn(nc net.Conn, config *tls.Config) *tlsConn {
+	socket := peekedConn{nc, bufio.NewReaderSize(nc, 1)}
+	return &tlsConn{Conn: tls.Server(socket, config), socket: socket}
+}
+
+// NetConn returns the socket.
+func (c *tlsConn) NetConn() net.Conn { return c.socket.Conn }
 
 func (c *tlsConn) handshake() {
 	c.once.Do(func() {
+		_, _ = c.socket.in.Peek(1) // the handshake meets an error again
 		ctx, cancel := context.WithTimeout(context.Background(), handshakeTimeout)
 		defer cancel()
 		err := c.HandshakeContext(ctx) // Read and Write return it again
@@ -48,7 +69,8 @@ func (c *tlsConn) handshake() {
 // the connection is closed next.
 func refusePlainText(conn net.Conn) {
 	const (
-		head = "HTTP/1.1 400 Bad Request\r\nContent-Type: application/json\r\nContent-Length: %d\r\nConnection: close\r\n\r\n%s"
+		head = "HTTP/1.1 400 Bad Request\r\nContent-Type: application/json\r\nContent-Length: %d\r\nConnection: close\r\n" +
+			"X-Request-Id: plain-text\r\n\r\n%s" // by which clients recognize the API
 		body = `{"error":"malformed HTTP request","detail":"this port serves TLS, and the request did not begin with a handshake: use https://, without the PROXY protocol"}` + "\n"
 	)
 	_ = conn.SetDeadline(time.Now().Add(time.Second))

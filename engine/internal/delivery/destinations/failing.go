@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/internal/delivery/schedbridge"
 	"github.com/harepost/harepost/engine/internal/views/stats"
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/internal/condition"
@@ -30,7 +31,8 @@ const (
 type Failures struct {
 	First, Last time.Time
 	LastSuccess time.Time
-	HTTPStatus  int // of the last
+	HTTPStatus  int  // of the last
+	AreFinal    bool // none has planned a retry
 }
 
 // A Verdict says whether Failures deserve a warning.
@@ -56,6 +58,9 @@ func (r *Reporter) Judge(l state.Lane, f Failures, now time.Time) Verdict {
 	deadline := f.First.Add(retryWindow)
 	if f.HTTPStatus == http.StatusTooManyRequests || f.HTTPStatus == http.StatusServiceUnavailable {
 		pause, retryAt := r.askedPause(l, f.First)
+		if until := r.heldUntil(l); pause == 0 && until.After(f.Last) { // another delivery's retry is due first
+			pause, retryAt = until.Sub(f.Last).Round(time.Second), until
+		}
 		if pause > maxAskedPause {
 			return Verdict{IsFailing: true, LongPause: pause}
 		}
@@ -64,13 +69,23 @@ func (r *Reporter) Judge(l state.Lane, f Failures, now time.Time) Verdict {
 			deadline = end
 		}
 	}
-	return Verdict{IsFailing: f.Last.Sub(f.First).Abs() >= passingFailure || !r.hasAttemptBefore(l, deadline, now)}
+	return Verdict{IsFailing: f.Last.Sub(f.First).Abs() >= passingFailure || f.AreFinal || !r.hasAttemptBefore(l, deadline, now)}
 }
 
 // hasAttemptBefore reports whether an attempt of a lane is running, or will start before a deadline.
 func (r *Reporter) hasAttemptBefore(l state.Lane, deadline, now time.Time) bool {
 	q := r.Queue(l)
-	return q.Pending > 0 && (q.InFlight > 0 || now.Before(deadline) && q.NextAttempt.Before(deadline))
+	return q.Pending > 0 && now.Before(deadline) && (q.InFlight > 0 || q.NextAttempt.Before(deadline))
+}
+
+// heldUntil returns when the longest Retry-After that the scheduler knows of a lane ends, or the zero time.
+func (r *Reporter) heldUntil(l state.Lane) time.Time {
+	v, _ := r.inspect().Lane(l)
+	until := v.HoldUntil
+	for _, u := range r.inspect().URLs(l) {
+		until = max(until, u.HoldUntil)
+	}
+	return schedbridge.WallTimeOrZero(until)
 }
 
 // askedPause returns the Retry-After that has postponed a lane's next retry, and the time of that retry.
@@ -150,7 +165,10 @@ func (r *Reporter) lastingStreak(f *stats.FailingLane, hasPending bool, now time
 		}
 	}
 	if s := &f.Whole; isActive && s.First != 0 && isCurrent(s) {
-		whole = r.Judge(f.Lane, Failures{time.UnixMilli(s.First), time.UnixMilli(s.Last), time.UnixMilli(f.LastSuccess), s.HTTPStatus}, now)
+		whole = r.Judge(f.Lane, Failures{
+			First: time.UnixMilli(s.First), Last: time.UnixMilli(s.Last), LastSuccess: time.UnixMilli(f.LastSuccess),
+			HTTPStatus: s.HTTPStatus, AreFinal: s.RetryAt == 0,
+		}, now)
 	}
 	if whole.IsFailing && (longest == nil || f.Whole.First < longest.First) {
 		longest = &f.Whole

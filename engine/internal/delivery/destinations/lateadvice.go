@@ -27,7 +27,7 @@ func (r *Reporter) advise(late *Late, f *finding, v *scheduler.LaneView, growth 
 	switch f.cause {
 	case keepsFailing, behindFailingHead:
 		c.Command = condition.Command("deliveries list --status retrying --until 5m --destination", c.Subject.ID)
-		c.Advice = "Repair the receiver, and then use `" + condition.Command(RetryCommand+" --destination", c.Subject.ID) + "`."
+		c.Advice = "Repair the receiver, and then use `" + condition.Command(RetryCommand+" --until 5m --destination", c.Subject.ID) + "`."
 	case atConfiguredRate, atConfiguredParallelism:
 		c.Command = r.raiseLimit(late, f, v, factor)
 		c.Advice = "Raise that limit, if the receiver can handle more. If your sends set the limit, raise it there."

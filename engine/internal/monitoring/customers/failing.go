@@ -123,7 +123,7 @@ func addLate(c *condition.Condition, endpoints map[fanout.ID]*destinations.Late)
 	}
 	c.Cause = text
 	if failing < len(endpoints) && oldest.EventType != "" { // the type keeps the company's own sends out
-		c.Command = condition.Command(destinations.RetryCommand + " --event-type=" + phrase.Word(oldest.EventType))
+		c.Command = condition.Command(destinations.RetryCommand + " --until 5m --event-type=" + phrase.Word(oldest.EventType))
 		c.Advice = "If you have removed the cause, retry them now, one event type at a time. Otherwise look for a cause that they share, such as a changed payload."
 	}
 }

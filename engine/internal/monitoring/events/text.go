@@ -95,12 +95,13 @@ var plainName = regexp.MustCompile(`^(https?://|flow:)[\w.:-]+$`)
 
 // adviseRetry returns the sentence that follows aboutWaiting, or "". plainText would spoil its command.
 func (ev *event) adviseRetry() string {
-	if ev.Waiting == nil || *ev.Waiting == 0 || ev.Type == eventLagCleared {
+	endsFailure := ev.Type == eventBreakerClosed || ev.Condition != nil && isFailure(ev.Condition.Kind)
+	if !endsFailure || ev.Waiting == nil || *ev.Waiting == 0 {
 		return ""
 	}
 	text := ` To send those that wait for a retry, use "Retry now" in the console`
 	if plainName.MatchString(ev.Destination) {
-		text += ", or `" + condition.Command(destinations.RetryCommand+" --account-id "+ev.AccountID+" --destination", ev.Destination) + "`"
+		text += ", or with the admin token `" + condition.Command(destinations.RetryCommand+" --account-id "+ev.AccountID+" --destination", ev.Destination) + "`"
 	}
 	return text + "."
 }
