@@ -49,7 +49,7 @@ func TestPlainHTTPAtTheTLSPortGetsAResponse(t *testing.T) {
 				t.Error("the plain request was passed on")
 			}
 		}()
-		_, _ = io.WriteString(far, "GET /readyz HTTP/1.1\r\nHost: x\r\n\r\n")
+		go func() { _, _ = io.WriteString(far, "GET /readyz HTTP/1.1\r\nHost: x\r\n\r\n") }()
 		if got, _ := io.ReadAll(far); !strings.HasPrefix(string(got), "HTTP/1.1 400 ") || !strings.Contains(string(got), "use https://") {
 			t.Errorf("the response is %q", got)
 		}
