@@ -104,3 +104,43 @@ func TestOlderReleaseDelaysKeepingRetriesUntilItsLastNodeIsUpgraded(t *testing.T
 		t.Errorf("the upgraded node plans the retry for %v, want %v", got, planned)
 	}
 }
+
+// A node of release 0.7.0 would keep the additional attempt that a later time withdraws.
+func TestOlderReleaseDelaysWithdrawingAnAttemptUntilItsLastNodeIsUpgraded(t *testing.T) {
+	t.Parallel()
+	c := newTestCluster(t, 3)
+	old, upgraded := c.nodes[2], c.nodes[2].Program
+	old.Program = []string{harnesstest.Released(t, "0.7.0")}
+	c.start()
+	c.createAccount()
+	defer c.logsOnFailure()
+	if c.leader() != c.nodes[0] {
+		c.transfer(c.nodes[0])
+	}
+	api := c.nodes[0].at(c.key)
+	send := sendBody(startReceiver(t, func(http.ResponseWriter, *http.Request) {}).URL(), `"flow_key":"held","delay_ms":3600000`)
+	path := fmt.Sprint("/v1/deliveries/", api.call(t, "POST", "/v1/send", send).want(http.StatusAccepted)["queue_id"])
+	api.call(t, "POST", "/v1/destinations/flow:held/pause", "").want(http.StatusOK)
+	await := func(method, path, body, want string) {
+		t.Helper()
+		until(t, method+" "+path+" has "+want, func() (bool, string) {
+			got := string(api.call(t, method, path, body).body)
+			return strings.Contains(got, want), got
+		})
+	}
+	await("POST", path+"/run", `{"keep_retries":true}`, `"queue_id"`)
+
+	const later = `{"delay_ms":7200000}`
+	await("PATCH", path, later, "node "+old.ID)
+	job := api.call(t, "POST", "/v1/deliveries/change", `{"filter":{},"change":`+later+`}`).want(http.StatusAccepted)
+	await("GET", fmt.Sprint("/v1/jobs/", job["job_id"]), "", `"skipped":1`)
+	c.catchUp()
+
+	old.Kill()
+	old.Program = upgraded
+	c.start()
+	await("PATCH", path, later, `"queue_id"`)
+	planned := api.call(t, "GET", path, "").want(http.StatusOK)["next_attempt_at"]
+	c.transfer(old)
+	await("GET", path, "", fmt.Sprintf(`"next_attempt_at":%q`, planned))
+}
