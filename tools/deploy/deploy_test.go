@@ -323,7 +323,7 @@ func TestManualRestoresIntoTheManifestsDirectory(t *testing.T) {
 	var m manifests
 	readManifests(t, "harepost.yaml", m.alone())
 	var pod corev1.Pod
-	if err := strict.UnmarshalStrict(between(t, "backup.md", "<<'POD'\n", "\nPOD\n"), &pod); err != nil {
+	if err := strict.UnmarshalStrict(between(t, "kubernetes.md", "<<'POD'\n", "\nPOD\n"), &pod); err != nil {
 		t.Fatal(err)
 	}
 	server, restore := m.set.Spec.Template.Spec.Containers[0], pod.Spec.Containers[0]

@@ -93,19 +93,17 @@ func TestUnitWritesBackupsAsDocumented(t *testing.T) {
 	t.Parallel()
 	harnesstest.NeedMounts(t)
 	harnesstest.Need(t, "setpriv", "useradd")
-	steps := matchesInFile(t, manual+"backup.md", "(?s)systemctl stop 'harepost[^\n]*\n(useradd .*?)```.*?```ini\n(.*?)```")[0]
-	setting := func(name string) string {
-		return regexp.MustCompile(name + `=(.*)`).FindStringSubmatch(steps[2])[1]
-	}
-	writable, target := strings.TrimPrefix(setting("ReadWritePaths"), "-"), setting("HAREPOST_BACKUP_TO")
+	documented := func(pattern string) string { return matchesInFile(t, manual+"production.md", pattern)[0][1] }
+	steps := documented(`(useradd .*\ninstall .*)`)
+	writable, target := documented(`ReadWritePaths=-(.*)`), documented(`backup-to = (.*)`)
 	text, err := os.ReadFile(root + "/deploy/systemd/harepost.service")
 	if err != nil || !strings.Contains(string(text), "\nOOMPolicy=continue\n") {
 		t.Errorf("systemd would stop the unit when the kernel kills a child: %v", err)
 	}
 	for _, c := range []struct{ commands, writable, want string }{
-		{steps[1], writable, "backup stored and checked"},
+		{steps, writable, "backup stored and checked"},
 		{"mkdir -p " + target, writable, "permission denied: under systemd"},
-		{steps[1], "", "read-only file system: under systemd"},
+		{steps, "", "read-only file system: under systemd"},
 		{"mkdir " + writable, writable, "is its disk mounted?"},
 	} {
 		// The users exist only in the namespace's own /etc. systemd takes a permanent user if there is one.
