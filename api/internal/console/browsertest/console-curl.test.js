@@ -20,7 +20,7 @@ for (const [name, data, encoding] of [
   ["binary data", Buffer.from([0xff, 0, 0xfe, 10]), "base64"],
 ]) {
   test(`the curl command sends a body with ${name} unchanged`, async () => {
-    const path = "/a/../[1-2]?q='$(true)'&r={a,b}";
+    const path = "/a/../[1-2]?q='$(true)'&r={a,b}|é%20";
     const headers = { "x-it's": `${SHELL_SYNTAX}\tend`, "x-empty": "" };
     const command = curlCommand({
       method: "PUT", target: receiver.url + path, headers,
@@ -32,7 +32,7 @@ for (const [name, data, encoding] of [
     shell.child.stdin.end(command);
     assert.equal((await shell).stdout, "");
     const request = await receiver.next();
-    assert.deepEqual([request.method, request.path], ["PUT", path]);
+    assert.deepEqual([request.method, request.path], ["PUT", "/a/../%5B1-2%5D?q='$(true)'&r=%7Ba,b%7D%7C%C3%A9%20"]);
     assert.deepEqual(request.bytes, Buffer.from(data));
     for (const header of [...Object.keys(headers), "content-type"]) {
       assert.equal(request.headers[header], headers[header]);

@@ -19,10 +19,16 @@ export function quote(text) {
 
 const toBase64 = (text) => btoa(utf8(text).map((byte) => String.fromCharCode(byte)).join(""));
 
+/** Percent-encodes the characters of a URL's path and query that the transport encodes, such as brackets. */
+function encodeTarget(url) {
+  const [origin] = url.match(/^[^/]*\/\/[^/?#]*|^/);
+  return origin + url.slice(origin.length).replace(/[^%]+/g, encodeURI);
+}
+
 /** Returns the command for a delivery that was read with include=payload. Its headers may be a list of pairs. */
 export function curlCommand({ method, target, headers: given = {}, body, body_encoding: encoding }) {
   const headers = Array.isArray(given) ? given : Object.entries(given);
-  const lines = [`curl --globoff --path-as-is --request ${quote(method)} --url ${quote(target)}`];
+  const lines = [`curl --globoff --path-as-is --request ${quote(method)} --url ${quote(encodeTarget(target))}`];
   for (const [name, value] of headers) {
     // "Name;" is curl's spelling of an empty header.
     lines.push(`--header ${quote(value === "" ? `${name};` : `${name}: ${value}`)}`);
