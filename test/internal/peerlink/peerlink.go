@@ -27,9 +27,9 @@ func (l *Links) Cut(from, to *harness.Server) { l.cut.Store([2]*harness.Server{f
 // Mend lets new connections work again.
 func (l *Links) Mend() { l.cut.Clear() }
 
-func (l *Links) isCut(accepted net.Conn, to *harness.Server) bool {
+func (l *Links) isCut(socket func() string, to *harness.Server) bool {
 	for key := range l.cut.Range {
-		if pair := key.([2]*harness.Server); pair[1] == to && hasDialed(pair[0], accepted) {
+		if pair := key.([2]*harness.Server); pair[1] == to && hasSocket(pair[0], socket()) {
 			return true
 		}
 	}
@@ -60,11 +60,13 @@ func (l *Links) relay(in net.Conn, to *harness.Server) {
 		in.Close()
 		return
 	}
+	// On a busy machine the search takes a second. For each message, it would stall the links that are not cut.
+	socket := sync.OnceValue(func() string { return dialingSocket(in) })
 	pass := func(from, into net.Conn) {
 		defer into.Close()
 		buf, isCut := make([]byte, 32<<10), false
 		for n, err := from.Read(buf); err == nil; n, err = from.Read(buf) {
-			if isCut = isCut || l.isCut(in, to); !isCut {
+			if isCut = isCut || l.isCut(socket, to); !isCut {
 				_, _ = into.Write(buf[:n]) // the other direction notices the end
 			}
 		}
@@ -73,14 +75,22 @@ func (l *Links) relay(in net.Conn, to *harness.Server) {
 	pass(out, in)
 }
 
-// hasDialed reports whether a node's process has the other end of an accepted connection.
-func hasDialed(n *harness.Server, accepted net.Conn) bool {
-	table, _ := os.ReadFile("/proc/net/tcp")
+// dialingSocket returns the name in /proc of the other end of an accepted connection, or "" if that is closed.
+func dialingSocket(accepted net.Conn) string {
 	row := fmt.Sprintf(`0100007F:%04X 0100007F:%04X(?: +\S+){6} (\d+)`, accepted.RemoteAddr().(*net.TCPAddr).Port, accepted.LocalAddr().(*net.TCPAddr).Port)
-	inode := regexp.MustCompile(row).FindSubmatch(table)
+	for range 3 { // a table that changes while it is read can lack a row
+		table, _ := os.ReadFile("/proc/net/tcp")
+		if inode := regexp.MustCompile(row).FindSubmatch(table); inode != nil {
+			return "socket:[" + string(inode[1]) + "]"
+		}
+	}
+	return ""
+}
+
+func hasSocket(n *harness.Server, socket string) bool {
 	descriptors, _ := filepath.Glob(fmt.Sprintf("/proc/%d/fd/*", n.Process.PID()))
-	return inode != nil && slices.ContainsFunc(descriptors, func(name string) bool {
-		link, _ := os.Readlink(name)
-		return link == "socket:["+string(inode[1])+"]"
+	return slices.ContainsFunc(descriptors, func(name string) bool {
+		link, err := os.Readlink(name)
+		return err == nil && link == socket
 	})
 }
