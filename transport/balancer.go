@@ -15,15 +15,10 @@ type balancers struct {
 }
 
 func (b *balancers) noteStatus(d destination, status int) {
-	if isUnavailable(status) {
+	if status >= http.StatusBadGateway && status <= http.StatusGatewayTimeout {
 		b.unavailableAt.set(d, time.Now())
 	}
 }
 
 // isSuspect reports whether the destination has been unavailable since c was opened.
 func (b *balancers) isSuspect(c *conn) bool { return !b.unavailableAt.get(c.dest).Before(c.made) }
-
-// isUnavailable reports whether another instance of a receiver may not respond with this status.
-func isUnavailable(status int) bool {
-	return status >= http.StatusBadGateway && status <= http.StatusGatewayTimeout
-}

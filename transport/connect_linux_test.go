@@ -185,7 +185,7 @@ func TestRaceSendsOneRequestAndClosesTheLoser(t *testing.T) {
 func TestRetryAvoidsTheAddressThatHasFailed(t *testing.T) {
 	for response, moves := range map[string]bool{
 		reply(502, ""): true, reply(503, ""): true, reply(504, ""): true, "not HTTP\r\n\r\n": true,
-		reply(500, "", "Connection: close"): false, reply(429, "", "Connection: close"): false,
+		reply(500, ""): true, reply(429, "", "Connection: close"): false,
 	} {
 		f := serveFleet(t, func(_ string, c net.Conn) { responding(always(response))(c) }, machineA, machineB)
 		tr, req := open(t, f.dns.use, func(o *Options) { o.Conns = 10 }), f.request() // no race, however slow the test is
@@ -202,6 +202,22 @@ func TestRetryAvoidsTheAddressThatHasFailed(t *testing.T) {
 			t.Errorf("after %q, the attempts went to %v", response, got)
 		}
 	}
+}
+
+// The only working machine needs more than the first address's share of the timeout.
+func TestRetryStartsWithTheAddressThatHasFailedFirst(t *testing.T) {
+	f := serveFleet(t, respondAndClose, machineA)
+	f.dns.set(f.dest.host, machineA, machineB)
+	synctest.Test(t, func(t *testing.T) {
+		tr := open(t, f.dns.use)
+		switchOff(tr).delays[machineA] = 20 * time.Second
+		f.prefer(tr, machineA, machineB)
+		first := do(tr, f.request())
+		order := tr.dialer.failures.inOrder(f.dest, first.Tried, func(int) int { return 0 })
+		if second := do(tr, f.request()); len(order) != 2 || order[0].String() != machineB || second.Outcome != Delivered {
+			t.Errorf("%+v, and then in the order %v: %+v", first, order, second)
+		}
+	})
 }
 
 func TestRetryAvoidsTheAddressWhoseHandshakeHasFailed(t *testing.T) {

@@ -160,7 +160,7 @@ func (d *dialer) dial(dest destination, req *Request, res *Result) (*conn, *faul
 	}
 	hasAlternative := hasOtherOfFamily(addrs, res.RemoteIP)
 	if f != nil {
-		if hasAlternative && !f.isLocal() { // connect knows nothing of a failed handshake
+		if hasAlternative && !f.isLocal() && len(res.Tried) == 0 { // connect knows nothing of a failed handshake
 			d.failures.note(dest, res.RemoteIP)
 		}
 		return nil, f

@@ -20,11 +20,11 @@ const (
 // refusalLines bounds the log lines of each refusalSource, which can name any number of hosts.
 var refusalLines = quota.Rate{Burst: 20, Units: 20, Interval: refusalEvery}
 
-// A refusalSource is an account, or all of its customers. The proxy's refusals count apart.
+// A refusalSource is an account, or all of its customers. Each cause counts apart.
 type refusalSource struct {
 	account    account.ID
 	restricted bool
-	byProxy    bool
+	cause      string
 }
 
 // Refusals explains the refusals of the address guard and the forward proxy to the operator and to
@@ -43,7 +43,7 @@ type Refusals struct {
 type refusedHost struct {
 	name       string
 	restricted bool
-	byProxy    bool
+	cause      string // "proxy" or "dns"; empty for the address guard
 }
 
 // Report logs a refusal, at most once an hour for a host, and returns the reason for a
@@ -68,7 +68,7 @@ func (r *Refusals) due(a account.ID, host refusedHost, now time.Time) bool {
 	if r.lines == nil {
 		r.lines = quota.New[refusalSource](refusalLines)
 	}
-	if r.lines.Take(refusalSource{a, host.restricted, host.byProxy}, 1, now) > 0 {
+	if r.lines.Take(refusalSource{a, host.restricted, host.cause}, 1, now) > 0 {
 		return false
 	}
 	if r.logged == nil || len(r.logged) >= maxRefusedHosts {
@@ -103,7 +103,7 @@ func (r *Refusals) explain(rec *delivery.Record, t *delivery.Target, res *transp
 func (r *Refusals) explainProxy(rec *delivery.Record, t *delivery.Target, res *transport.Result) string {
 	a := account.ID(rec.Account)
 	// Customers choose the hosts of messages, and must not use up the lines of the account's sends.
-	if r.due(a, refusedHost{name: t.Host, restricted: rec.OfMessage(), byProxy: true}, r.Core.Now()) {
+	if r.due(a, refusedHost{name: t.Host, restricted: rec.OfMessage(), cause: "proxy"}, r.Core.Now()) {
 		r.Core.Logger.Warn("the egress proxy did not deliver to a destination", "host", t.Host, "account", a, "reason", res.ProxyDetail)
 	}
 	if rec.OfMessage() || !r.Trusted(a) {
@@ -120,7 +120,7 @@ func (r *Refusals) explainService(rec *delivery.Record, res *transport.Result, o
 	case !r.Trusted(a):
 	case !ofCustomer:
 		return res.Error() + "; " + advice
-	case r.due(a, refusedHost{name: res.ServiceName, restricted: true}, r.Core.Now()):
+	case r.due(a, refusedHost{name: res.ServiceName, cause: "dns"}, r.Core.Now()):
 		r.Core.Logger.Info("an endpoint's host does not resolve as a public name", "account", a, "advice", advice)
 	}
 	return res.Error()

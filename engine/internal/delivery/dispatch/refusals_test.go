@@ -24,7 +24,7 @@ func TestCustomersRefusedHostsDoNotFloodTheLog(t *testing.T) {
 	if !r.due(1, refusedHost{name: "company"}, coretest.Start) || !r.due(2, refusedHost{name: "neighbour", restricted: true}, coretest.Start) {
 		t.Error("the refusals of the company or of another account are not logged")
 	}
-	if !r.due(1, refusedHost{name: "0", restricted: true, byProxy: true}, coretest.Start) {
+	if !r.due(1, refusedHost{name: "0", restricted: true, cause: "proxy"}, coretest.Start) {
 		t.Error("the guard's refusals keep the proxy's out of the log")
 	}
 }
