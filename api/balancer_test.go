@@ -105,6 +105,27 @@ func TestSmallChunkedBodyNeedsNoReservationHoweverItArrives(t *testing.T) {
 	s.awaitBodyBytes("the large chunk got nothing", mebi)
 }
 
+// These requests cannot be read ahead.
+func TestChunkedBodyThatCameWithItsHeadDoesNotWaitForMemory(t *testing.T) {
+	t.Parallel()
+	s := startServer(t, Options{BatchBytes: mebi, RequestBytes: mebi, AccountBodyBytes: mebi, BodyBytesPerSecond: 1, ReadTimeout: time.Hour, bodyWait: time.Hour}, nil)
+	key := s.account()
+	s.head("/v1/send/batch", key, largeChunk)
+	s.awaitBodyBytes("a slow upload holds the account's share", mebi)
+	request := func(headers string) string {
+		return "POST /v1/send/batch HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer " + key + "\r\n" + headers +
+			"Transfer-Encoding: chunked\r\n\r\n2\r\n[]\r\n0\r\n\r\n"
+	}
+	const last = "Connection: close\r\n"
+	for name, requests := range map[string]string{
+		"pipelined":   request("") + request(last),
+		"a long head": request(last + "X-Long: " + strings.Repeat("a", 9000) + "\r\n"),
+		"with Expect": request(last + "Expect: 100-continue\r\n"),
+	} {
+		must.Equal(t, name, strings.Count(s.raw(requests), "HTTP/1.1 202 "), strings.Count(requests, "POST /"))
+	}
+}
+
 func TestLargeChunkedBodyArrivesWholeAfterItsReadAhead(t *testing.T) {
 	t.Parallel()
 	s := startServer(t, Options{Dev: true}, nil)

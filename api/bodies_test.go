@@ -189,7 +189,7 @@ func TestSmallChunkedBodyDoesNotWaitForSlowUploads(t *testing.T) {
 	}
 }
 
-func TestRequestThatWaitsForMemoryIsNotDisplaced(t *testing.T) {
+func TestRequestThatWaitsForMemoryOrItsChunksIsNotDisplaced(t *testing.T) {
 	t.Parallel()
 	s := startServer(t, Options{BatchBytes: mebi, RequestBytes: mebi, AccountBodyBytes: mebi, BodyBytesPerSecond: 1, ReadTimeout: time.Hour, bodyWait: time.Hour}, nil)
 	key := s.account()
@@ -198,8 +198,9 @@ func TestRequestThatWaitsForMemoryIsNotDisplaced(t *testing.T) {
 	s.head("/v1/send/batch", key, largeChunk)
 	s.awaitBodyBytes("a slow upload holds the account's share", mebi)
 	s.head("/v1/send/batch", key, largeChunk)
-	eventually(t, "both connections are busy", func() bool {
-		isOpen := s.conns.Stats().Open == 2
+	s.head("/v1/send", key, "Transfer-Encoding: chunked") // its first chunk is late
+	eventually(t, "all connections are busy", func() bool {
+		isOpen := s.conns.Stats().Open == 3
 		s.conns.AdvanceIdle(time.Second)
 		return isOpen && s.conns.Stats().Idle == 0
 	})

@@ -59,7 +59,7 @@ func (cs *connServer) limitBody(h *fasthttp.RequestHeader) fasthttp.RequestConfi
 		head.limit = limit
 	case cs.conn.Refusal() != nil:
 		head.refusal = cs.conn.Refusal()
-	case head.declared == chunked && len(h.Peek(fasthttp.HeaderExpect)) == 0 && cs.conn.ReadAhead(len(h.RawHeaders())):
+	case head.declared == chunked && len(h.Peek(fasthttp.HeaderExpect)) == 0 && cs.conn.ReadAhead(limit.Payer, len(h.RawHeaders())):
 		head.limit = limit
 		head.limit.MaxBytes = min(limit.MaxBytes, conns.SmallBodyBytes)
 	case !cs.conn.ReserveBody(limit.Payer, int64(n)):

@@ -188,6 +188,9 @@ func TestScheduleThatIsWrittenBackHasOnlyRealWarnings(t *testing.T) {
 	must.Equal(t, "a new target", writeBack("a", func(v map[string]any) { v["send"].(map[string]any)["target"] = target.url + "/new" }), "<nil>")
 	must.Equal(t, "a typo", writeBack("a", func(v map[string]any) { v["timezon"] = "UTC" }), `[unknown field "timezon" ignored]`)
 	must.Equal(t, "the wrong target", writeBack("a", func(v map[string]any) { v["target"] = "https://example.com" }), "[target is ignored: change send.target instead]")
+	if got := writeBack("a", func(v map[string]any) { v["id"] = "other" }); !strings.Contains(got, `from "a" to "other"`) {
+		t.Errorf("another id has the warnings %s", got)
+	}
 
 	s.do("POST", "/v2/schedules/"+target.url, key, "secret", "Upstash-Cron: 0 0 1 1 *", "Upstash-Schedule-Id: b", "Upstash-Redact-Fields: body")
 	if got := writeBack("b", func(map[string]any) {}); !strings.Contains(got, "in place of a redacted body") || strings.Contains(got, "unknown field") {
@@ -204,7 +207,8 @@ func TestIgnoredValuesAreNamed(t *testing.T) {
 		must.Equal(t, list, warnings(list+"?label=a&label=a"), "<nil>")
 	}
 
-	s.do("POST", "/api/v1/event-type", key, `{"name":"a","description":"","featureFlag":"beta"}`).wantWarning(201, "")
+	s.do("POST", "/api/v1/event-type", key, `{"name":"a","description":"","featureFlag":"beta","featureFlags":null}`).wantWarning(201, "")
+	s.do("POST", "/api/v1/event-type", key, `{"name":"c","description":"","featureFlag":null,"featureFlags":["beta"]}`).wantWarning(201, "")
 	s.do("PATCH", "/api/v1/event-type/a", key, `{"featureFlag":"beta","featureFlags":[]}`).wantWarning(200, "featureFlags is ignored")
 	s.do("PATCH", "/api/v1/event-type/a", key, `{"featureFlag":null,"featureFlags":["beta"]}`).wantWarning(200, "featureFlag is ignored")
 

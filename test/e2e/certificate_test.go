@@ -53,6 +53,9 @@ func TestServeSpeaksTLS(t *testing.T) {
 	u.prints("is not trusted|HAREPOST_CA_FILE", exitTemporary, "domains", "list")
 	u.env = append(u.env, "HAREPOST_CA_FILE="+caFile)
 	u.prints("DOMAIN", exitOK, "domains", "list")
+	u.prints("acme", exitOK, "apps", "create", "Acme", "--uid", "acme")
+	u.prints(s.URL+"/console/portal", exitOK, "apps", "portal", "acme")
+	u.prints(s.URL+"/in/", exitOK, "inboxes", "create", "stripe", "--provider", "stripe")
 
 	// New connections use a new pair, without a restart.
 	newCert, newKey, second := ca.Pair()

@@ -90,20 +90,26 @@ type bodyReservation struct {
 	reserved atomic.Int64 // bytes held in the bodyBudget
 	arrived  atomic.Int64 // bytes read while it is in bodyBudget.arriving
 	isListed atomic.Bool  // there
+
+	hasLastChunk bool // the last read has ended like a chunked body; owned by the connection's goroutine
 }
 
 // ReserveBody reserves n bytes for the current request's body. It reports false if they do not become
 // available within Config.BodyWait.
 func (c *Conn) ReserveBody(p Payer, n int64) bool {
 	b, wait := &c.tracker.bodies, c.tracker.bodies.wait
-	switch {
-	case p.IsCustomer():
-		if !c.reserveCustomerBody(p, n, wait) {
-			b.refusedCustomers.Inc()
-			return false
-		}
-	case p.Unverified && !c.reserveInboxBody(p, n, wait), !p.Unverified && !c.reserveOwnBody(p, n, wait):
-		b.refused.Inc()
+	if c.body.hasLastChunk {
+		wait = 0 // the whole body has come with a head that ReadAhead cannot see, and needs no reservation
+	}
+	c.protectBody(p)
+	reserve, refused := c.awaitBody, b.refused
+	if p.IsCustomer() {
+		refused = b.refusedCustomers
+	} else if p.Unverified {
+		reserve = c.reserveInboxBody
+	}
+	if !reserve(p, n, wait) {
+		refused.Inc()
 		return false
 	}
 	b.mu.Lock() // another request may release the body
@@ -131,18 +137,22 @@ func (c *Conn) awaitBody(p Payer, n int64, wait time.Duration) bool {
 	return true
 }
 
-// reserveOwnBody is awaitBody for an account or an anonymous caller. An account's request is not displaced while it waits.
-func (c *Conn) reserveOwnBody(p Payer, n int64, wait time.Duration) bool {
-	if p != Anonymous {
-		c.SetPayer(p)
-		c.markBusy()
+// protectBody keeps a request with a valid key from being displaced while it waits for memory or its body.
+func (c *Conn) protectBody(p Payer) {
+	if p == Anonymous || p.Unverified {
+		return
 	}
-	return c.awaitBody(p, n, wait)
+	c.SetPayer(p)
+	if c.keyed.Load() {
+		c.markBusy()
+	} else {
+		c.markIdle(keylessGrace)
+	}
 }
 
 func (c *Conn) reserveInboxBody(p Payer, n int64, wait time.Duration) bool {
-	if c.tracker.bodies.reserve(p, n) {
-		return true
+	if isReserved := c.tracker.bodies.reserve(p, n); isReserved || c.body.hasLastChunk {
+		return isReserved
 	}
 	for range max(wait/stallWait, 1) {
 		if c.displaceStalled(p, n) {
@@ -208,16 +218,6 @@ func (b *bodyBudget) isStalling(c *Conn, arrived int64, p Payer, n int64) bool {
 		return c.body.owner.Account == p.Account
 	}
 	return true
-}
-
-func (c *Conn) reserveCustomerBody(p Payer, n int64, wait time.Duration) bool {
-	c.SetPayer(p)
-	if c.keyed.Load() {
-		c.markBusy()
-	} else {
-		c.markIdle(keylessGrace)
-	}
-	return c.awaitBody(p, n, wait)
 }
 
 // TrimBody releases what a body of n bytes, which has been read, does not need of its reservation. A

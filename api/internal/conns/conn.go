@@ -152,7 +152,7 @@ func (c *Conn) IsTLS() bool {
 	if c == nil {
 		return false
 	}
-	_, ok := c.Conn.(*tls.Conn)
+	_, ok := c.Conn.(interface{ ConnectionState() tls.ConnectionState }) // a listener may wrap the tls.Conn
 	return ok
 }
 

@@ -1,6 +1,7 @@
 package conns
 
 import (
+	"bytes"
 	"cmp"
 	"errors"
 	"io"
@@ -48,6 +49,7 @@ func (c *Conn) read(p []byte) (int, error) {
 	}
 	c.unread = nil // frees its buffer
 	n, err := c.Conn.Read(p)
+	c.body.hasLastChunk = bytes.HasSuffix(p[:n], []byte("\r\n0\r\n\r\n"))
 	if c.body.isListed.Load() {
 		c.body.arrived.Add(int64(n))
 	}

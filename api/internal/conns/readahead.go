@@ -11,7 +11,8 @@ import (
 // allocates the announced size of each chunk. headerBytes is the length of the head after its first line.
 //
 // The result does not frame the request: fasthttp parses the same bytes again, under a limit.
-func (c *Conn) ReadAhead(headerBytes int) (isSmall bool) {
+func (c *Conn) ReadAhead(p Payer, headerBytes int) (isSmall bool) {
+	c.protectBody(p)
 	_, afterLine, _ := bytes.Cut(bytes.TrimLeft(c.RequestStart(), "\r\n"), []byte("\n"))
 	if len(afterLine) < headerBytes {
 		return false

@@ -75,7 +75,7 @@ func readSchedule(in *fields.Body) scheduleRequest {
 func (h *Handlers) storeSchedule(c *web.Call, id string, whole bool) error {
 	in := c.Body()
 	q := readSchedule(in)
-	if !whole { // a PUT may create a copy of another schedule
+	if !c.HTTP.IsPost() { // which chooses the id itself, and warns of an unknown field
 		in.Warn(in.Field("id").Fixed(id))
 	}
 	if c.HTTP.IsPost() && len(c.HTTP.Request.Header.Peek(web.HeaderIdempotencyKey)) > 0 {
@@ -163,7 +163,7 @@ func skipShownFields(in *fields.Body) (target, method []byte) {
 		return nil, nil
 	}
 	for _, name := range []string{
-		"id", "in_words", "updated_at", "next_run_at", "next_runs", "waiting_for", "runs", "last_missed_at", "last_run",
+		"in_words", "updated_at", "next_run_at", "next_runs", "waiting_for", "runs", "last_missed_at", "last_run",
 		"key_id", "warnings", "recent_runs", "qstash",
 	} {
 		in.Field(name)

@@ -89,13 +89,14 @@ func readEventType(c *rest.Call, in *fields.Object) fanout.EventType {
 		GroupName:   readGroupName(in.Field("groupName")),
 		Schemas:     readSchemas(in.Field("schemas")),
 	}
+	mayClear := !c.HTTP.IsPost() // in a new type, an empty field is merely unset
 	// Newer libraries send a list. Ignoring it would show the type to every customer.
 	if flags := rest.ReadNames(in.Field("featureFlags"), 0, rest.MaxFeatureFlags); len(flags) > 0 {
-		if in.Has("featureFlag") && !slices.Contains(flags, t.FeatureFlag) {
+		if (t.FeatureFlag != "" || mayClear && in.Has("featureFlag")) && !slices.Contains(flags, t.FeatureFlag) {
 			c.Warn("featureFlag is ignored, because featureFlags has another value: change both, or leave one out")
 		}
 		t.SetFeatureFlags(flags)
-	} else if t.FeatureFlag != "" && in.Has("featureFlags") {
+	} else if t.FeatureFlag != "" && mayClear && in.Has("featureFlags") {
 		c.Warn("featureFlags is ignored, because featureFlag has another value: change both, or leave one out")
 	}
 	return t
