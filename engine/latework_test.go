@@ -39,6 +39,7 @@ type company struct {
 
 	pausedUntil  time.Time // the handler responds with 429, and asks for a pause until then
 	chatRefuses  func(chatEvent) bool
+	chatPause    time.Duration // for which the chat's first response asks
 	chatAttempts int
 }
 
@@ -98,7 +99,9 @@ func (c *company) Do(req *transport.Request, res *transport.Result) {
 		var ev chatEvent
 		_ = json.Unmarshal(req.Body, &ev)
 		c.chatAttempts++
-		if c.chatRefuses != nil && c.chatRefuses(ev) {
+		if c.chatPause > 0 && c.chatAttempts == 1 {
+			askForPause(res, c.chatPause)
+		} else if c.chatRefuses != nil && c.chatRefuses(ev) {
 			res.Status, res.Outcome, res.Code = 503, transport.Failed, transport.CodeHTTPStatus
 		} else {
 			c.chat = append(c.chat, ev)
@@ -121,6 +124,9 @@ func (c *company) Do(req *transport.Request, res *transport.Result) {
 		res.Status, res.Outcome, res.Code, res.Latency = 0, transport.Failed, transport.CodeTimeout, req.Timeout
 	case does.Status == 429:
 		askForPause(res, time.Minute)
+	case pause > 0 && req.URI == "/discord":
+		askForPause(res, pause)
+		res.Headers = fmt.Appendf(nil, "Retry-After: %d\nX-RateLimit-Reset-After: %.3f\n", pause.Milliseconds(), pause.Seconds())
 	case pause > 0:
 		askForPause(res, (pause + time.Second - 1).Truncate(time.Second))
 	case chance < does.Fails, does.Refused != "" && strings.HasPrefix(req.URI, does.Refused):

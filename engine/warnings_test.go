@@ -48,6 +48,23 @@ func TestLongPauseIsNotBlamedOnTheReceiver(t *testing.T) {
 	})
 }
 
+func TestDiscordsMillisecondsAreNoLongPause(t *testing.T) {
+	withCompany(t, func(c *company) {
+		toDiscord := func(s *Send) { s.Target = targetOf(c.t, clinicHost+"/discord") }
+		c.perform(together(asksForPause(45*time.Second), burst(1, works, toDiscord)), c.submit, 30)
+		must.Equal(c.t, "pending deliveries, and warnings", []int{int(c.e.state().PendingOf(c.a)), len(c.warnings())}, []int{1, 0})
+	})
+}
+
+func TestAdviceForALowRateKeepsItsFraction(t *testing.T) {
+	withCompany(t, func(c *company) {
+		c.perform(afterLimit(DestinationChange{Rate: new(0.02)}, repeated(10, burst(1, works))), c.submit, 8*60)
+		if command := c.warnings()[0].Command; !strings.Contains(command, "--rate 0.") {
+			c.t.Errorf("the command is %q", command)
+		}
+	})
+}
+
 func TestDelayedSendDoesNotEndAFailure(t *testing.T) {
 	withCompany(t, func(c *company) {
 		c.perform(burst(1, fails, func(s *Send) { s.Policy.MaxAttempts = 1 }), c.submit, 70)
@@ -169,6 +186,19 @@ func TestWarningDoesNotWaitBehindAnOlderEvent(t *testing.T) {
 			})
 		}
 	}
+}
+
+// An outage raises two warnings in the same moment.
+func TestEventIsNotCanceledAfterItsFirstAttempt(t *testing.T) {
+	withCompany(t, func(c *company) {
+		want := []string{"destination.breaker_opened", "condition.raised"}
+		c.locked(func() { c.chatPause = 20 * time.Second })
+		letPass(time.Second)
+		c.sendEvents(want...)
+		letPass(time.Minute)
+		must.Equal(c.t, "the chat", c.messages(), want)
+		c.locked(func() { must.Equal(c.t, "its attempts", c.chatAttempts, 3) })
+	})
 }
 
 func TestLaterTimeWithdrawsTheAdditionalAttempt(t *testing.T) {

@@ -50,6 +50,9 @@ func (r *Reporter) raiseLimit(late *Late, f *finding, v *scheduler.LaneView, fac
 	}
 	limit := minNonZero(laneLimit, urlLimit)
 	raised := fmt.Sprintf("--%s %d", flag, roundUp(min(limit*factor, maxLimit)))
+	if limit*factor < 1 { // a rate of a few a minute
+		raised = fmt.Sprintf("--rate %.2g", limit*factor)
+	}
 	switch {
 	case limit == urlLimit:
 		target, _ := splitURL(f.lane.Account, ofURL.Name)

@@ -54,7 +54,7 @@ type Reporter struct {
 	mu            sync.Mutex // guards the fields below
 	breakers      reportedBreakers
 	lag           overLimit
-	laggingLane   scheduler.LaneKey // the one that raised lag
+	laggingLane   scheduler.LaneKey // the lane whose wait has raised the event about lag
 	lastLagScan   lagScan
 	unblocked     time.Time
 	rate          deadRate

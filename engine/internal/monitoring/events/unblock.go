@@ -58,11 +58,11 @@ func (r *Reporter) unblock(ctx context.Context, now time.Time) error {
 	})
 }
 
-// hurry gives a failed event one attempt after each new follower. If it has failed while a warning was
-// waiting, it is canceled instead.
+// hurry gives a failed event one attempt after each new follower. If it has failed again while a warning
+// was waiting, it is canceled instead.
 func (r *Reporter) hurry(ctx context.Context, d *delivery.Delivery, f followers, now time.Time) (err error) {
 	failedAt := d.Attempts[len(d.Attempts)-1].CreatedAt
-	delaysWarning := !f.oldestWarning.IsZero() && !failedAt.Before(f.oldestWarning)
+	delaysWarning := len(d.Attempts) > 1 && !f.oldestWarning.IsZero() && !failedAt.Before(f.oldestWarning)
 	switch {
 	case !delaysWarning && !failedAt.Before(f.newest):
 		return nil
