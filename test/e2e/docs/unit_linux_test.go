@@ -93,9 +93,9 @@ func TestUnitWritesBackupsAsDocumented(t *testing.T) {
 	t.Parallel()
 	harnesstest.NeedMounts(t)
 	harnesstest.Need(t, "setpriv", "useradd")
-	documented := func(pattern string) string { return matchesInFile(t, manual+"production.md", pattern)[0][1] }
-	steps := documented(`(useradd .*\ninstall .*)`)
-	writable, target := documented(`ReadWritePaths=-(.*)`), documented(`backup-to = (.*)`)
+	documented := func(page, pattern string) string { return matchesInFile(t, manual+page, pattern)[0][1] }
+	steps := documented("production.md", `(useradd .*\ninstall .*)`)
+	writable, target := documented("backup.md", `ReadWritePaths=-(.*)`), documented("backup.md", `Environment=HAREPOST_BACKUP_TO=(.*)`)
 	text, err := os.ReadFile(root + "/deploy/systemd/harepost.service")
 	if err != nil || !strings.Contains(string(text), "\nOOMPolicy=continue\n") {
 		t.Errorf("systemd would stop the unit when the kernel kills a child: %v", err)

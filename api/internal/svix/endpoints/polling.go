@@ -229,7 +229,7 @@ func (s *settings) ignoreUnknownFilterTypes(c *rest.Call, e *fanout.Endpoint) {
 			continue
 		}
 		if t, err := c.EventType(name); errors.Is(err, rest.ErrNotFound) || t.Archived {
-			c.Warn("filterTypes is ignored, because the event type " + problem.Quote([]byte(name)) + " does not exist or is archived, so a new destination gets every type: create the type, and set eventTypes")
+			c.Warn("filterTypes is ignored, because the event type " + problem.Quote([]byte(name)) + " does not exist or is archived, so the destination keeps its types, or gets all if it is new: create the type, and set eventTypes")
 			s.values.EventTypes = e.EventTypes
 			return
 		}
