@@ -243,7 +243,8 @@ func checkSecretsOfReceivers(t *testing.T, encrypted bool, flags ...string) {
 		shown += org.Root().Read(path).Body
 	}
 	for what, text := range stored {
-		must.Equal(t, "the "+what+" is in the write-ahead log", svixuser.OnDisk(t, filepath.Join(s.dir, "wal"), text), !encrypted)
+		middle := text[3 : len(text)-3] // compression can take a random first or last byte into a neighbouring match
+		must.Equal(t, "the "+what+" is in the write-ahead log", svixuser.OnDisk(t, filepath.Join(s.dir, "wal"), middle), !encrypted)
 	}
 	s.stopAndCheck()
 	stored["token"], stored["key as PEM"] = "access-token-1", strings.Split(identity, "\n")[1]
