@@ -73,10 +73,7 @@ func TestConnectionIsIdleUntilItsFirstByte(t *testing.T) {
 // Each write to a pipe is a read of its own, so this tries every point at which a request can be split.
 func TestSmallChunkedBodyNeedsNoReservationHoweverItArrives(t *testing.T) {
 	t.Parallel()
-	s := startServer(t, Options{BatchBytes: mebi, RequestBytes: mebi, AccountBodyBytes: mebi, BodyBytesPerSecond: 1, ReadTimeout: time.Hour, bodyWait: time.Millisecond}, nil)
-	key := s.account()
-	s.head("/v1/send/batch", key, largeChunk)
-	s.awaitBodyBytes("a slow upload holds the account's share", mebi)
+	s, key := startWithSlowUpload(t, time.Millisecond)
 
 	near, far := net.Pipe()
 	defer far.Close()
@@ -108,10 +105,7 @@ func TestSmallChunkedBodyNeedsNoReservationHoweverItArrives(t *testing.T) {
 // These requests cannot be read ahead.
 func TestChunkedBodyThatCameWithItsHeadDoesNotWaitForMemory(t *testing.T) {
 	t.Parallel()
-	s := startServer(t, Options{BatchBytes: mebi, RequestBytes: mebi, AccountBodyBytes: mebi, BodyBytesPerSecond: 1, ReadTimeout: time.Hour, bodyWait: time.Hour}, nil)
-	key := s.account()
-	s.head("/v1/send/batch", key, largeChunk)
-	s.awaitBodyBytes("a slow upload holds the account's share", mebi)
+	s, key := startWithSlowUpload(t, time.Hour)
 	request := func(headers string) string {
 		return "POST /v1/send/batch HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer " + key + "\r\n" + headers +
 			"Transfer-Encoding: chunked\r\n\r\n2\r\n[]\r\n0\r\n\r\n"

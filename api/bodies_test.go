@@ -179,10 +179,7 @@ const largeChunk = "Transfer-Encoding: chunked\r\n\r\nf0000"
 
 func TestSmallChunkedBodyDoesNotWaitForSlowUploads(t *testing.T) {
 	t.Parallel()
-	s := startServer(t, Options{BatchBytes: mebi, RequestBytes: mebi, AccountBodyBytes: mebi, BodyBytesPerSecond: 1, ReadTimeout: time.Hour, bodyWait: time.Hour}, nil)
-	key := s.account()
-	s.head("/v1/send/batch", key, largeChunk)
-	s.awaitBodyBytes("a slow upload holds the account's share", mebi)
+	s, key := startWithSlowUpload(t, time.Hour)
 	c := s.head("/v1/send/batch", key, "Transfer-Encoding: chunked\r\n\r\n2\r\n[]\r\n0") // in one write
 	if resp, text := readResponse(t, "POST /v1/send/batch", bufio.NewReader(c)); resp.StatusCode != 202 {
 		t.Errorf("%d %s", resp.StatusCode, text)
@@ -204,4 +201,14 @@ func TestRequestThatWaitsForMemoryOrItsChunksIsNotDisplaced(t *testing.T) {
 		s.conns.AdvanceIdle(time.Second)
 		return isOpen && s.conns.Stats().Idle == 0
 	})
+}
+
+// startWithSlowUpload returns a server, and the key of an account whose memory for bodies is taken.
+func startWithSlowUpload(t *testing.T, bodyWait time.Duration) (*testServer, string) {
+	t.Helper()
+	s := startServer(t, Options{BatchBytes: mebi, RequestBytes: mebi, AccountBodyBytes: mebi, BodyBytesPerSecond: 1, ReadTimeout: time.Hour, bodyWait: bodyWait}, nil)
+	key := s.account()
+	s.head("/v1/send/batch", key, largeChunk)
+	s.awaitBodyBytes("a slow upload holds the account's share", mebi)
+	return s, key
 }
