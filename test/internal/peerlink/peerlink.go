@@ -60,7 +60,7 @@ func (l *Links) relay(in net.Conn, to *harness.Server) {
 		in.Close()
 		return
 	}
-	// On a busy machine the search takes a second. For each message, it would stall the links that are not cut.
+	// On a busy machine the search is slow. Repeating it for each message would stall the links that are not cut.
 	socket := sync.OnceValue(func() string { return dialingSocket(in) })
 	pass := func(from, into net.Conn) {
 		defer into.Close()
