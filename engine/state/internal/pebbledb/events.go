@@ -14,15 +14,13 @@ import (
 	"github.com/harepost/harepost/internal/wake"
 )
 
-const (
-	// MaxBackgroundErrors is the number of consecutive failures after which an error is permanent.
-	// Pebble retries a failed flush or compaction immediately, with new files.
-	MaxBackgroundErrors = 20
+// MaxBackgroundErrors is the number of consecutive failures after which an error is permanent.
+// Pebble retries a failed flush or compaction immediately, with new files.
+const MaxBackgroundErrors = 20
 
-	// backgroundErrorPause is spent in Pebble's callback, under its lock. Pebble has no backoff for
-	// flushes, and on a full disk would otherwise retry about 20,000 times a second.
-	backgroundErrorPause = 50 * time.Millisecond
-)
+// backgroundErrorPause is spent in Pebble's callback, under its lock. Pebble has no backoff for
+// flushes, and on a full disk would otherwise retry about 20,000 times a second. Only tests change it.
+var backgroundErrorPause = 50 * time.Millisecond
 
 func (db *DB) eventListener(fs *narrowFS) *pebble.EventListener {
 	var failures atomic.Int64

@@ -59,7 +59,8 @@ func (db *DB) pebbleOptions() *pebble.Options {
 		o.FS = fs
 	}
 	o.EventListener = db.eventListener(fs)
-	o.Experimental.EnableDeleteOnlyCompactionExcises = func() bool { return true }
+	// EnableDeleteOnlyCompactionExcises must stay off. It cuts deleted ranges out of tables, and if the
+	// block at a cut cannot be read, Pebble ignores the error and drops the rest of the table.
 	o.Experimental.CompactionScheduler = &db.scheduler
 	o.Experimental.SpanPolicyFunc = db.tableEnd
 	// zstd in the lowest level would save about a fifth of the disk without encryption, and under 5 % with it.

@@ -37,7 +37,7 @@ const (
 //
 // Such a value can remain in three places: beneath a table with the newer key; in the same table,
 // if a snapshot was open when that was written; and in the file behind a virtual table, which
-// Pebble makes when it cuts a deleted range out of a table. All other tables are left alone.
+// releases up to 0.8.0 made by cutting a deleted range out of a table. All other tables are left alone.
 func (db *DB) Scrub(ctx context.Context, spaces []byte) error {
 	return db.scrubAlone(ctx, spaces, true)
 }
@@ -115,9 +115,10 @@ func (db *DB) scrub(ctx context.Context, spaces []byte) ([][]pebble.SSTableInfo,
 }
 
 // startsOfLargeTables returns the first keys of the tables with at least minBytes in some spaces, sorted.
+// It omits a table of one key, where a bound would separate the two unused keys that rewrite deletes.
 func startsOfLargeTables(levels [][]pebble.SSTableInfo, spaces []byte, minBytes int64) (starts [][]byte) {
 	for _, t := range slices.Concat(levels[1:]...) {
-		if int64(t.Size) >= minBytes && slices.Contains(spaces, t.Smallest.UserKey[0]) {
+		if int64(t.Size) >= minBytes && slices.Contains(spaces, t.Smallest.UserKey[0]) && !hasOneKey(&t) {
 			starts = append(starts, t.Smallest.UserKey)
 		}
 	}
@@ -185,15 +186,23 @@ func (db *DB) rewrite(ctx context.Context, t *pebble.SSTableInfo) error {
 	lower, upper := t.Smallest.UserKey, append(bytes.Clone(t.Largest.UserKey), 0)
 	bound := db.scrubBoundAfter(lower)
 	isWide := bound != nil && bytes.Compare(bound, t.Largest.UserKey) < 0
-	if isWide {
-		upper = append(bytes.Clone(lower), 0)
+
+	// A compaction rewrites a table only if another one overlaps it. Deleting unused keys makes such a
+	// table, and changes nothing. A range key must not be used instead: if a compaction cannot read its
+	// first range key, Pebble ignores the error and drops all the input tables.
+	var err error
+	switch {
+	case isWide:
+		upper = unusedKeyAfter(lower)
+		err = db.deleteUnused(upper)
+	case holdsOldValues(t) && hasOneKey(t):
+		lower, upper = unusedKeyBefore(lower), unusedKeyAfter(lower)
+		err = db.deleteUnused(lower, upper)
+	case holdsOldValues(t):
+		err = db.deleteUnused(unusedKeyAfter(lower))
 	}
-	if isWide || holdsOldValues(t) {
-		// A compaction rewrites a table only if another one overlaps it. The state has no range
-		// keys, so deleting them makes such a table and changes nothing.
-		if err := db.pebble.RangeKeyDelete(lower, upper, pebble.NoSync); err != nil {
-			return err
-		}
+	if err != nil {
+		return err
 	}
 	return db.compactInParts(ctx, lower, upper, 0)
 }

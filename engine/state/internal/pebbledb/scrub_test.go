@@ -83,6 +83,16 @@ func TestScrubRemovesOldValuesFromTheFiles(t *testing.T) {
 			s.must(s.pebble.Set(scrubKey(0), nil, pebble.NoSync))
 			s.settle()
 		}},
+		"a large value in a table of its own, beneath several levels": {12_000, func(s *scrubbed) {
+			s.settle()
+			s.must(s.pebble.Delete(scrubKey(0), pebble.NoSync))
+			s.settle()
+			key := []byte("P-alone")
+			s.must(s.pebble.Set(key, slices.Concat(s.values[:100]...), pebble.NoSync))
+			defer s.NewSnapshot().Close()
+			s.must(s.pebble.Set(key, nil, pebble.NoSync))
+			s.settle()
+		}},
 		"several levels, under a snapshot": {1500, func(s *scrubbed) {
 			defer s.NewSnapshot().Close()
 			s.must(s.pebble.Set(scrubKey(0), nil, pebble.NoSync))
@@ -178,5 +188,25 @@ func TestScrubRemovesScatteredValuesFromEveryLevel(t *testing.T) {
 	s.must(s.Scrub(t.Context(), []byte("P")))
 	if left := slices.DeleteFunc(erased, func(i int) bool { return !s.onDisk(i) }); len(left) > 0 {
 		t.Errorf("the values %d are left", left)
+	}
+}
+
+// An interrupted scrub of release 0.8.0 can leave a range key, which is a danger on a failing disk.
+func TestScrubRemovesTheRangeKeyOfAnEarlierRelease(t *testing.T) {
+	s := openScrubbed(t, 10)
+	hasRangeKey := func() bool {
+		levels, err := s.SSTables(pebble.WithProperties())
+		s.must(err)
+		return slices.ContainsFunc(slices.Concat(levels...), func(t pebble.SSTableInfo) bool { return t.Properties.NumRangeKeyDels > 0 })
+	}
+	s.settle()
+	s.must(s.pebble.RangeKeyDelete(scrubKey(0), scrubKey(1), pebble.NoSync))
+	s.must(s.Flush())
+	if !hasRangeKey() {
+		t.Fatal("the range key is gone before the scrub")
+	}
+	s.must(s.Scrub(t.Context(), []byte("P")))
+	if hasRangeKey() {
+		t.Error("the range key is left")
 	}
 }
