@@ -119,3 +119,28 @@ func TestDamagedStateFileFailsOnlyItsReads(t *testing.T) {
 		})
 	}
 }
+
+func TestAccountWithDamagedBodiesIsDeletedAndTheServerStartsAgain(t *testing.T) {
+	t.Parallel()
+	o := testOptions(t, vfs.NewMem())
+	e := openEngine(t, o)
+	a := newAccount(t, e)
+	s := sendTo(receiver(t, func(http.ResponseWriter, *http.Request) {}), strings.Repeat("too long for a row ", 1000))
+	s.NotBefore = time.Now().Add(time.Hour)
+	if _, err := e.Send(t.Context(), a, s); err != nil {
+		t.Fatal(err)
+	}
+	e.Close()
+	damageTables(t, o.FS, 'b')
+
+	e = openEngine(t, o)
+	if err := e.DeleteAccount(t.Context(), a); err != nil {
+		t.Fatal(err)
+	}
+	awaitCondition(t, "the sweep", func() bool { return !e.state().Directory().IsDeleted(a) })
+	if e.state().DamagedFiles() == 0 {
+		t.Error("no read has met the damage")
+	}
+	e.Close()
+	openEngine(t, o)
+}

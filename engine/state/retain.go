@@ -65,6 +65,10 @@ func (s *State) dropOlder(b *writeBatch, onTime, late []byte, bound int64) error
 // dropRange drops [lower, upper) if there is anything in it.
 func (s *State) dropRange(b *writeBatch, lower, upper []byte) error {
 	first, err := s.db.FirstKey(lower, upper)
+	if _, damaged := DamagedFile(err); damaged && b.measure == nil {
+		// The read only spares a tombstone. Its error would stop the applier, at every start.
+		return b.DeleteRange(lower, upper, nil)
+	}
 	if err != nil || first == nil {
 		return err
 	}
