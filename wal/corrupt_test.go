@@ -10,6 +10,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/harepost/harepost/internal/randtest"
+	"github.com/harepost/harepost/test/must"
 )
 
 // builtLog returns the image and entries of a varied log. Its segments were ended by a seal, a
@@ -141,6 +142,52 @@ func TestDamagedBlockIsFoundOrHarmless(t *testing.T) {
 			t.Fatalf("damage in %s: %v", name, err)
 		}
 	}
+}
+
+// A file that is cut between two frames has no invalid frame, so only its size shows the loss.
+func TestNewestSegmentWithoutItsEndIsDamage(t *testing.T) {
+	built, appended, o := builtLog(t, randtest.Source(t))
+	whole, err := Verify(built.disk(t), testDir)
+	must.NoError(t, err)
+	name := whole.Segments[len(whole.Segments)-1].Name
+	for _, f := range built.frames(t, name) {
+		for _, size := range []int64{f.off, f.off + frameHeaderBytes/2} {
+			m := built.clone()
+			m[name] = m[name][:size]
+			disk := m.disk(t)
+
+			_, err := recovered(disk, o)
+			damage, ok := errors.AsType[*CorruptionError](err)
+			if !ok || damage.File != name || damage.Offset != size || damage.First != f.first {
+				t.Fatalf("%s is cut at %d, before entry %d: Open returned %v", name, size, f.first, err)
+			}
+			if !m.equal(imageOf(t, disk)) {
+				t.Fatal("a refused directory was changed")
+			}
+
+			report, err := Verify(disk, testDir)
+			must.NoError(t, err)
+			must.Equal(t, "findings of Verify", report.Findings, []error{damage})
+
+			saved, end := countIntact(t, m, appended)
+			must.Equal(t, "intact entries", Index(saved), f.first-1)
+			must.Equal(t, "end", end, End{Next: f.first, Unknown: true})
+		}
+	}
+}
+
+// The next header records where a sealed segment ends, so the rest of its file is not needed.
+func TestSealedSegmentWithoutItsUnusedEndIsValid(t *testing.T) {
+	m, appended, o := builtLog(t, randtest.Source(t))
+	name := m.segments()[0]
+	frames := m.frames(t, name)
+	m[name] = m[name][:frames[len(frames)-1].end()]
+
+	got, err := recovered(m.disk(t), o)
+	must.NoError(t, err)
+	must.NoError(t, prefixOf(got, appended, len(appended)))
+	_, end := countIntact(t, m, appended)
+	must.Equal(t, "end", end, End{Next: Index(len(appended) + 1)})
 }
 
 // Verify reports the same damage as Open, and changes nothing.

@@ -22,7 +22,8 @@
 // the segment was synced. A bad frame is corrupt if a later frame records it as synced, if it is not
 // in the newest segment, or if the state has applied its entries (AppliedIndex). Only corruption of
 // the very last frame looks like a torn tail. So an idle log writes a mark frame, which has no
-// entries, after its last commit, to record that the commit was synced.
+// entries, after its last commit, to record that the commit was synced. A segment's header records
+// the size of its file, so a file that has lost its end does not look like a torn tail either.
 //
 // The first failed write, sync, allocation or directory operation fails the log permanently
 // (ErrFailed). There is no retry, because the kernel may report success the second time although it

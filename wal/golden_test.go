@@ -11,50 +11,53 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/harepost/harepost/test/must"
 )
 
-// testdata/v1 was written by the first release, and every later version must read it. It has a
-// sealed, a truncated and an open segment, partly compressed. HAREPOST_GOLDEN=1 regenerates it,
-// which is valid only for an unreleased format.
+// The samples have a sealed, a truncated and an open segment, partly compressed.
+const (
+	firstSample   = "testdata/v1"       // written by the first release; trailing zeros are trimmed
+	currentSample = "testdata/v1-sized" // its headers record the size of the file
+)
+
 func TestReadsTheFirstFormat(t *testing.T) {
-	const dir = "testdata/v1"
 	var want []Entry
-	var m image
-	synctest.Test(t, func(t *testing.T) { want, m = goldenLog(t) })
-	if os.Getenv("HAREPOST_GOLDEN") != "" {
-		for name, b := range m {
-			if err := os.WriteFile(filepath.Join(dir, name), b, 0o644); err != nil {
-				t.Fatal(err)
-			}
+	synctest.Test(t, func(t *testing.T) { want, _ = goldenLog(t) })
+	for _, dir := range []string{firstSample, currentSample} {
+		got, err := recovered(readSample(t, dir).disk(t), Options{})
+		if err == nil {
+			err = prefixOf(got, want, len(want))
 		}
-	}
-	files, err := os.ReadDir(dir)
-	if err != nil {
-		t.Fatal(err)
-	}
-	kept := image{}
-	for _, f := range files {
-		b, err := os.ReadFile(filepath.Join(dir, f.Name()))
 		if err != nil {
-			t.Fatal(err)
-		}
-		kept[f.Name()] = b
-	}
-	got, err := recovered(kept.disk(t), Options{})
-	if err == nil {
-		err = prefixOf(got, want, len(want))
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	for name, b := range kept {
-		if !bytes.Equal(m[name], b) {
-			t.Errorf("%s is written with other bytes than in %s: a change of the format needs a new version", name, dir)
+			t.Errorf("%s: %v", dir, err)
 		}
 	}
-	if len(kept) != len(m) {
-		t.Errorf("%s has %d files, %d are written", dir, len(kept), len(m))
+}
+
+// HAREPOST_GOLDEN=1 regenerates the sample, which is valid only for an unreleased format.
+func TestWritesTheCurrentSample(t *testing.T) {
+	var written image
+	synctest.Test(t, func(t *testing.T) { _, written = goldenLog(t) })
+	if os.Getenv("HAREPOST_GOLDEN") != "" {
+		for name, b := range written {
+			must.NoError(t, os.WriteFile(filepath.Join(currentSample, name), b, 0o644))
+		}
 	}
+	if !written.equal(readSample(t, currentSample)) {
+		t.Errorf("the log differs from %s: a change needs a new sample, and a new version if a release cannot read it", currentSample)
+	}
+}
+
+func readSample(t *testing.T, dir string) image {
+	t.Helper()
+	files, err := os.ReadDir(dir)
+	must.NoError(t, err)
+	m := image{}
+	for _, f := range files {
+		m[f.Name()] = readFile(t, vfs.Default, filepath.Join(dir, f.Name()))
+	}
+	return m
 }
 
 // goldenLog writes the same bytes each time.
@@ -90,12 +93,8 @@ func goldenLog(t *testing.T) ([]Entry, image) {
 	}
 	mustClose(t, l)
 	m := imageOf(t, fs)
-	for name, b := range m {
-		_, _, segment := parseSegmentName(name)
-		switch {
-		case segment: // trim the trailing zeros
-			m[name] = b[:max(headerBytes, (len(bytes.TrimRight(b, "\x00"))+headerBytes-1)&^(headerBytes-1))]
-		case name != metaName:
+	for name := range m {
+		if _, _, segment := parseSegmentName(name); !segment && name != metaName {
 			delete(m, name)
 		}
 	}
