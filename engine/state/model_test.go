@@ -14,6 +14,7 @@ import (
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/internal/stored/protocol"
 	"github.com/harepost/harepost/engine/job"
 	"github.com/harepost/harepost/engine/lane"
 	"github.com/harepost/harepost/engine/state/internal/keys"
@@ -51,6 +52,8 @@ type modelLog struct {
 
 	// For histories that store some short bodies separately, and drop bodies.
 	bodies bool
+
+	protocol int // the version in effect
 }
 
 // A modelDelivery is the expected state of a delivery.
@@ -213,6 +216,11 @@ func (h *modelLog) acceptLate() {
 
 func (h *modelLog) add(cmd []byte) {
 	h.log = append(h.log, Entry{Index: uint64(len(h.log)) + 1, Command: cmd})
+}
+
+func (h *modelLog) useNewestProtocol() {
+	h.protocol = protocol.Newest
+	h.add(command.AppendUseProtocol(nil, h.protocol, protocol.StampOf(h.protocol).Release))
 }
 
 // step adds one random entry.
@@ -432,20 +440,6 @@ func (h *modelLog) dropBodies() {
 		}
 		m.dropped = m.dropped || old && m.apart && keys.ClassOf(m.status) == keys.ClassDone
 	}
-}
-
-// retain adds a retention command for data older than a day. It does not update the model.
-func (h *modelLog) retain() {
-	bound := h.now - 24*time.Hour.Milliseconds()
-	switch h.rng.IntN(4) {
-	case 0:
-		h.add(command.AppendTrim(nil, &command.Trim{Last: 1<<64 - 1, Accepted: bound}))
-		return
-	case 1:
-		h.add(command.AppendDropBodies(nil, &command.DropBodies{Last: 1<<64 - 1, Before: bound}))
-		return
-	}
-	h.add(command.AppendRetain(nil, &command.Retain{Last: 1<<64 - 1, Finished: bound, Dead: bound - h.rng.Int64N(1e8), Idempotency: bound}))
 }
 
 // repeat adds a duplicate of the latest attempt command.

@@ -11,6 +11,7 @@ import (
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/internal/stored/protocol"
 	"github.com/harepost/harepost/engine/state/internal/keys"
 	"github.com/harepost/harepost/internal/queue"
 )
@@ -51,8 +52,12 @@ func (h *modelLog) join(m *modelDelivery, at int64) {
 	}
 	o := h.orderOf(m)
 	if slices.Contains(o.heads, m) {
-		m.turn = m.due
-		return
+		olderWaits := len(o.waiting) > 0 && o.waiting[0].number < m.number
+		if !olderWaits || h.protocol < protocol.Release0_4 {
+			m.turn = m.due
+			return
+		}
+		o.heads = nil
 	}
 	if m.rec.Queue != "" && o.queue == nil {
 		o.queue = new(queue.New(m.rec.Queue, time.UnixMilli(at).UTC()))

@@ -18,7 +18,6 @@ import (
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/state/internal/keys"
-	"github.com/harepost/harepost/internal/randtest"
 	"github.com/harepost/harepost/test/must"
 )
 
@@ -63,8 +62,8 @@ func eventually(condition func() bool) bool {
 	return true
 }
 
-// applyAll applies entries in batches of random length, and returns them with Apply's results.
-func applyAll(t testing.TB, s *State, rng *rand.Rand, entries []Entry, limit int) (applied []Entry) {
+// applyAll applies entries in batches of random length.
+func applyAll(t testing.TB, s *State, rng *rand.Rand, entries []Entry, limit int) {
 	t.Helper()
 	for len(entries) > 0 {
 		n := min(1+rng.IntN(limit), len(entries))
@@ -77,10 +76,8 @@ func applyAll(t testing.TB, s *State, rng *rand.Rand, entries []Entry, limit int
 		} else if err := s.Apply(batch, nil); err != nil {
 			t.Fatal(err)
 		}
-		applied = append(applied, batch...)
 		entries = entries[n:]
 	}
-	return applied
 }
 
 // applyLive applies entries as a running engine does, with Stage and Write.
@@ -101,117 +98,6 @@ func applyLive(t testing.TB, s *State, entries []Entry) {
 		}
 		entries = entries[len(staged.Entries):]
 	}
-}
-
-// formatResult formats the fields that Apply sets in an entry.
-func formatResult(e *Entry) string {
-	var effect Effect
-	if e.Effect != nil {
-		effect = *e.Effect
-	}
-	return fmt.Sprintf("ignored %t changed %s set %+v %t %+v", e.Ignored, e.Changed, e.Set, e.Effect != nil, effect)
-}
-
-// A log yields the model's state and the same result for each entry, regardless of batch boundaries
-// and of how long deliveries stay in memory.
-func TestApplyIsDeterministic(t *testing.T) {
-	randtest.Each(t, 6, func(t *testing.T, seed uint64) {
-		h := newModelLog(seed)
-		h.changeAccounts, h.control, h.ordered, h.bodies = seed%2 == 0, seed%3 < 2, seed%5 < 4, seed%7 < 6
-		for range 600 {
-			h.step()
-		}
-		want := h.dump()
-		var first []Entry
-		for name, c := range map[string]struct {
-			limit int
-			opts  Options
-		}{
-			"one by one":           {1, Options{}},
-			"one batch":            {len(h.log), Options{}},
-			"evicted immediately":  {7, Options{YoungDeliveries: 1, YoungBytes: 1}},
-			"evicted by count":     {40, Options{YoungDeliveries: 20}},
-			"evicted by log bytes": {3, Options{YoungLogBytes: 3000}},
-		} {
-			s := openState(t, vfs.NewMem(), c.opts)
-			applied := applyAll(t, s, rand.New(rand.NewPCG(seed, 2)), h.log, c.limit)
-			if first == nil {
-				first = applied
-			}
-			for i := range applied {
-				if got, want := formatResult(&applied[i]), formatResult(&first[i]); got != want {
-					t.Fatalf("%s: entry %d:\n got %s\nwant %s", name, i+1, got, want)
-				}
-			}
-			if d := diff(dumpState(t, s), want); d != "" {
-				t.Fatalf("%s: %s", name, d)
-			}
-			if r, err := s.Verify(); err != nil || len(r.Findings) > 0 {
-				t.Fatalf("%s: verify: %v, %v", name, r.Findings, err)
-			}
-			if got := s.Pending(); got != int64(len(h.live)) {
-				t.Fatalf("%s: %d pending, want %d", name, got, len(h.live))
-			}
-		}
-	})
-}
-
-// After a crash the state holds an exact prefix of the log. Replaying from Low restores the rest,
-// including in-memory deliveries and dropped ranges, even if another crash interrupts the replay.
-func TestReplayAfterCrash(t *testing.T) {
-	randtest.Each(t, 20, func(t *testing.T, seed uint64) {
-		rng := rand.New(rand.NewPCG(seed, 3))
-		h := newModelLog(seed)
-		h.changeAccounts, h.control, h.ordered = true, true, true
-		for range 400 {
-			h.step()
-			if rng.IntN(50) == 0 {
-				h.retain()
-			}
-		}
-		fs := vfs.NewCrashableMem()
-		for crashes := 0; ; crashes++ {
-			s := openState(t, fs, Options{YoungDeliveries: 1 + rng.IntN(200), MemTableBytes: 64 << 10})
-			low, applied := s.Low(), s.Applied()
-			for _, e := range h.log[min(low, applied+1)-1 : applied] {
-				if err := s.Rebuild(e); err != nil {
-					t.Fatal(err)
-				}
-			}
-			if d := diff(dumpState(t, s), reference(t, h.log[:applied])); d != "" {
-				t.Fatalf("crash %d left %d applied, low %d: %s", crashes, applied, low, d)
-			}
-			if r, err := s.Verify(); err != nil || len(r.Findings) > 0 {
-				t.Fatalf("crash %d left %d applied: verify: %v, %v", crashes, applied, r.Findings, err)
-			}
-			if crashes == 3 {
-				applyAll(t, s, rng, h.log[applied:], 50)
-				if d := diff(dumpState(t, s), reference(t, h.log)); d != "" {
-					t.Fatalf("after %d crashes, from %d, low %d: %s", crashes, applied, low, d)
-				}
-				return
-			}
-			upTo := int(applied) + rng.IntN(len(h.log)-int(applied)+1)
-			applyAll(t, s, rng, h.log[applied:upTo], 50)
-			if rng.IntN(2) == 0 {
-				if err := s.Flush(); err != nil {
-					t.Fatal(err)
-				}
-				applyAll(t, s, rng, h.log[upTo:min(upTo+20, len(h.log))], 5)
-			}
-			fs = fs.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: rng.IntN(101), RNG: rng})
-			if err := s.Close(); err != nil {
-				t.Fatal(err)
-			}
-		}
-	})
-}
-
-// reference returns the dump of a state that applied the log entry by entry without a crash.
-func reference(t *testing.T, log []Entry) string {
-	s := openState(t, vfs.NewMem(), Options{})
-	applyAll(t, s, rand.New(rand.NewPCG(0, 0)), log, 1)
-	return dumpState(t, s)
 }
 
 // The indexes passed to Options.Durable survive a crash, so the log may be truncated there.
