@@ -20,6 +20,7 @@ func (e *Engine) openStores(dir string) error {
 	if err := e.prepareState(); err != nil {
 		return fmt.Errorf("engine: %w", err)
 	}
+	e.warnOfUnusedStates()
 	reserve := e.opts.fitSizes(dir)
 	e.space = space.NewMonitor(e.core, e.opts.FS, dir, reserve, e.compactor)
 	e.quota = e.retention.NewQuota(e.opts.MaxDataBytes, e.opts.LogBytes, e.opts.IdempotencyWindow, e.compactor.RequestAll)
@@ -67,18 +68,34 @@ func (e *Engine) openStores(dir string) error {
 
 // prepareState completes a replacement of the state that the last run did not finish.
 func (e *Engine) prepareState() error {
-	if e.opts.Replica != nil {
-		restore, err := e.opts.Replica.Prepare(e.opts.FS, e.dir)
-		if err != nil {
+	if e.opts.Replica == nil {
+		return nil // a single server receives no state, so a newStateDir is the operator's
+	}
+	restore, err := e.opts.Replica.Prepare(e.opts.FS, e.dir)
+	if err != nil {
+		return err
+	}
+	if restore != "" {
+		if err := e.offerState(restore); err != nil {
 			return err
-		}
-		if restore != "" {
-			if err := e.offerState(restore); err != nil {
-				return err
-			}
 		}
 	}
 	return e.adoptState()
+}
+
+// oldStateDir is where an operator, or a replacement by a release up to 0.8.0, may have left a state.
+const oldStateDir = "state.old"
+
+// warnOfUnusedStates logs the states beside the engine's own. They are never deleted, because they
+// may be the only copy of the data.
+func (e *Engine) warnOfUnusedStates() {
+	for _, name := range []string{oldStateDir, newStateDir} {
+		dir := e.opts.FS.PathJoin(e.dir, name)
+		if _, err := e.opts.FS.Stat(dir); err == nil {
+			e.opts.Logger.Warn("the data directory has an unused state, which erasure does not reach; "+
+				"delete it once the server runs with all its data", "dir", dir)
+		}
+	}
 }
 
 // replayBytes is about how much of the log goes into one batch of the state.

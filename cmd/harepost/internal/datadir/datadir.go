@@ -34,6 +34,7 @@ const BackupStaging = "backup.tmp"
 const LostFound = "lost+found"
 
 // The entries that a server creates. A cluster node has a second state while it installs a snapshot.
+// Only releases up to 0.8.0 create state.old.
 var (
 	stores     = []string{WAL, State, Cluster, State + ".new", State + ".old"}
 	byProducts = []string{DevAccountFile, BackupStaging, "stats", "clock"}
