@@ -47,13 +47,12 @@ func TestRetentionWritesNextToNothing(t *testing.T) {
 		t.Fatal(err)
 	}
 	applied := time.Since(begin)
-	if err := s.Flush(); err != nil {
+	// Without further writes, Pebble leaves level 0 as it is. A server's next scrub frees that space.
+	if err := s.Scrub(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	extra := written() - before + int64(len(cmd))
-	// A table with surviving keys keeps its file until it is rewritten. That costs a few MiB,
-	// however much was dropped.
-	limit := held/4 + 8<<20
+	limit := held / 4
 	var left int64
 	eventually(func() bool { // Pebble deletes obsolete files asynchronously
 		left = s.DiskBytes()
