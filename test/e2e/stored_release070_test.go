@@ -2,21 +2,13 @@ package e2e
 
 import (
 	"fmt"
-	"io"
-	"net"
 	"net/http"
-	"net/http/httptest"
-	"net/url"
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
-	"time"
 
-	"github.com/harepost/harepost/bench/harness"
 	"github.com/harepost/harepost/test/cmdtest"
-	"github.com/harepost/harepost/test/harnesstest"
 	"github.com/harepost/harepost/test/must"
 )
 
@@ -72,7 +64,7 @@ type stored070 struct {
 	}
 }
 
-// open070 starts a server on dir, with the flags that the release had.
+// open070 starts a server on dir.
 func open070(t *testing.T, name, dir, keyFile string) *stored070 {
 	s := &stored070{storedServer: newStoredServer(t, name)}
 	readExpected(t, release070, "key", &s.APIKey)
@@ -83,10 +75,7 @@ func open070(t *testing.T, name, dir, keyFile string) *stored070 {
 	readExpected(t, release070, "parts", &s.parts)
 	must.Equal(t, "the stored deliveries, events and parts", []int{len(s.Deliveries), len(s.events), len(s.parts)}, []int{22, 3, 2})
 
-	s.w = startWorld(t, "--data-dir", dir, "--encryption-key-file", keyFile, "--events-url", "http://"+eventsAddress070+"/events",
-		"--svix-retry-schedule", "10h,10h", "--svix-disable-after", "0s",
-		"--retention-finished", "876000h", "--retention-dead", "876000h", "--retention-messages", "876000h")
-	must.NoError(t, s.w.server.Ready(cmdtest.Context(t)))
+	s.startWithEvents(dir, keyFile, eventsAddress070)
 	return s
 }
 
@@ -105,14 +94,6 @@ func (s *stored070) checkReads() {
 	for _, stored := range s.events {
 		s.wantDelivery(stored["queue_id"].(string), worldAdminToken, stored)
 	}
-}
-
-func (s *stored070) wantDelivery(id, key string, stored map[string]any) {
-	s.t.Helper()
-	delete(stored, "waiting_for") // it depends on the date
-	delete(stored, "held_by")
-	path := "/v1/deliveries/" + id + "?include=payload"
-	wantUnchanged(s.t, path, stored, fetchJSON(s.t, s.w, path, key))
 }
 
 // checkJob checks that the job that was running at the kill reaches all its deliveries.
@@ -160,72 +141,4 @@ func (s *stored070) checkRetries() {
 			must.Equal(s.t, "which attempts of "+name+"/"+kind+" are manual", s.exhaust(part.IDs[kind]), want)
 		}
 	}
-}
-
-// exhaust runs a delivery until it is a dead letter, and returns whether each attempt was manual.
-func (s *stored070) exhaust(id string) (manual []bool) {
-	var delivery map[string]any
-	until(s.t, id+" is a dead letter", func() (bool, string) {
-		s.runNow(id, s.APIKey)
-		delivery = s.get("/v1/deliveries/" + id)
-		return delivery["status"] == "dead_letter", fmt.Sprint(delivery)
-	})
-	for _, attempt := range delivery["attempts"].([]any) {
-		manual = append(manual, attempt.(map[string]any)["manual"] == true)
-	}
-	return manual
-}
-
-func (s *stored070) resume(destination, key string) {
-	s.mustSend(storedRequest{Method: http.MethodPost, Path: "/v1/destinations/" + url.PathEscape(destination) + "/resume", Key: key})
-}
-
-// runNow brings a delivery's next attempt forward. It ignores a refusal, because the delivery may
-// be in flight or have ended.
-func (s *stored070) runNow(id, key string) {
-	s.send(storedRequest{Method: http.MethodPost, Path: "/v1/deliveries/" + id + "/run", Key: key})
-}
-
-// A fixedReceiver records the bodies of the requests to an address that stored data names.
-type fixedReceiver struct {
-	mu     sync.Mutex
-	bodies []string
-}
-
-// startFixedReceiver responds with status at address until the test ends. It waits for the
-// address, which a concurrent run of the test may have.
-func startFixedReceiver(t *testing.T, address string, status int) *fixedReceiver {
-	var listener net.Listener
-	var listenErr error
-	if harness.Poll(cmdtest.Context(t), 100*time.Millisecond, func() (bool, error) {
-		listener, listenErr = net.Listen("tcp", address)
-		return listenErr == nil, nil
-	}) != nil {
-		harnesstest.Missing(t, "free the address %s, which the stored deliveries name: %v", address, listenErr)
-	}
-	r := &fixedReceiver{}
-	server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
-		body, _ := io.ReadAll(req.Body)
-		r.mu.Lock()
-		r.bodies = append(r.bodies, string(body))
-		r.mu.Unlock()
-		w.WriteHeader(status)
-	}))
-	server.Listener.Close()
-	server.Listener = listener
-	server.Start()
-	t.Cleanup(server.Close)
-	return r
-}
-
-func (r *fixedReceiver) received() []string {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return slices.Clone(r.bodies)
-}
-
-func (r *fixedReceiver) reset() {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.bodies = nil
 }

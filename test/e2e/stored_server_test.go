@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/base64"
 	"encoding/json"
+	"fmt"
 	"net/http"
 	"net/url"
 	"slices"
@@ -11,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/harepost/harepost/test/cmdtest"
 	"github.com/harepost/harepost/test/must"
 )
 
@@ -45,6 +47,15 @@ type storedRequest struct {
 // newStoredServer returns the part of the expectations that is not in expected.json.
 func newStoredServer(t *testing.T, name string) storedServer {
 	return storedServer{t: t, now: time.Now(), killed: name == "killed"}
+}
+
+// startWithEvents starts the server on dir, with the flags that wrote the data of 0.7.0 and 0.8.0.
+func (s *storedServer) startWithEvents(dir, keyFile, eventsAddress string, flags ...string) {
+	flags = append(flags, "--data-dir", dir, "--encryption-key-file", keyFile, "--events-url", "http://"+eventsAddress+"/events",
+		"--svix-retry-schedule", "10h,10h", "--svix-disable-after", "0s",
+		"--retention-finished", "876000h", "--retention-dead", "876000h", "--retention-messages", "876000h")
+	s.w = startWorld(s.t, flags...)
+	must.NoError(s.t, s.w.server.Ready(cmdtest.Context(s.t)))
 }
 
 // An age says whether something with a limited life has expired.
@@ -192,4 +203,37 @@ func (s *storedServer) compareDeliveries(listed []string) {
 		}
 		wantUnchanged(s.t, path, stored, got)
 	}
+}
+
+// wantDelivery compares a delivery with the response of the release.
+func (s *storedServer) wantDelivery(id, key string, stored map[string]any) {
+	s.t.Helper()
+	delete(stored, "waiting_for") // it depends on the date
+	delete(stored, "held_by")
+	path := "/v1/deliveries/" + id + "?include=payload"
+	wantUnchanged(s.t, path, stored, fetchJSON(s.t, s.w, path, key))
+}
+
+// exhaust runs a delivery until it is a dead letter, and returns whether each attempt was manual.
+func (s *storedServer) exhaust(id string) (manual []bool) {
+	var delivery map[string]any
+	until(s.t, id+" is a dead letter", func() (bool, string) {
+		s.runNow(id, s.APIKey)
+		delivery = s.get("/v1/deliveries/" + id)
+		return delivery["status"] == "dead_letter", fmt.Sprint(delivery)
+	})
+	for _, attempt := range delivery["attempts"].([]any) {
+		manual = append(manual, attempt.(map[string]any)["manual"] == true)
+	}
+	return manual
+}
+
+func (s *storedServer) resume(destination, key string) {
+	s.mustSend(storedRequest{Method: http.MethodPost, Path: "/v1/destinations/" + url.PathEscape(destination) + "/resume", Key: key})
+}
+
+// runNow brings a delivery's next attempt forward. It ignores a refusal, because the delivery may
+// be in flight or have ended.
+func (s *storedServer) runNow(id, key string) {
+	s.send(storedRequest{Method: http.MethodPost, Path: "/v1/deliveries/" + id + "/run", Key: key})
 }
