@@ -74,19 +74,28 @@ func TestClientsCannotReachInternalRoutes(t *testing.T) {
 	}
 }
 
-// On SIGTERM a leader transfers leadership before it exits. At worst, clients retry a request.
+// stayingLine is the log line of a former leader that delays its exit for its successor.
+const stayingLine = "staying as a follower"
+
+// On SIGTERM a leader transfers leadership, and stays for two election timeouts before it exits.
+// At worst, clients retry a request.
 func TestLeaderTransfersLeadershipOnSIGTERM(t *testing.T) {
 	t.Parallel()
 	c := startTestCluster(t, 3)
 	const transferred = "leadership transferred"
 	for try := 0; ; try++ {
 		n := c.leader()
+		began := time.Now()
 		n.stop()
+		took := time.Since(began)
 		if !strings.Contains(n.logs(), "everything accepted is on disk") {
 			t.Errorf("the log does not say that nothing is lost:\n%s", n.logs())
 		}
 		c.follower().at(worldAdminToken).call(t, http.MethodPost, "/v1/accounts", `{"name":"x"}`).want(http.StatusCreated)
 		if strings.Contains(n.logs(), transferred) {
+			if took < 2*time.Second || !strings.Contains(n.logs(), stayingLine) {
+				t.Errorf("the former leader exited after %s, without staying for its successor:\n%s", took, n.logs())
+			}
 			return
 		}
 		// On a busy machine it may have lost the leadership by itself, or no other node
@@ -95,6 +104,23 @@ func TestLeaderTransfersLeadershipOnSIGTERM(t *testing.T) {
 			t.Fatalf("no log contains %q:\n%s", transferred, c.Output(clusterLogLines))
 		}
 		n.start()
+	}
+}
+
+// A cluster's only node has no successor, and a follower has no leadership to transfer.
+func TestNodeWithoutTransferDoesNotStayOnSIGTERM(t *testing.T) {
+	t.Parallel()
+	only := startTestCluster(t, 1).leader()
+	only.stop()
+	if logs := only.logs(); !strings.Contains(logs, "leadership transfer failed") || strings.Contains(logs, stayingLine) {
+		t.Errorf("want a failed transfer, and no stay:\n%s", logs)
+	}
+
+	follower := startTestCluster(t, 3).follower()
+	follower.stop()
+	wasElected := strings.Contains(follower.logs(), "leadership transferred") // on a busy machine
+	if !wasElected && strings.Contains(follower.logs(), stayingLine) {
+		t.Errorf("a follower has stayed:\n%s", follower.logs())
 	}
 }
 

@@ -92,18 +92,22 @@ const (
 // raftTimeout limits each raft RPC, which may carry several megabytes.
 const raftTimeout = 10 * time.Second
 
-// transferLeadership makes a leader step down before shutdown. It does nothing on other nodes.
-func (srv *Server) transferLeadership() {
+// transferLeadership makes a leader step down before shutdown, and reports whether it has a successor.
+// It does nothing on other nodes.
+func (srv *Server) transferLeadership() bool {
 	if srv.cluster == nil || srv.cluster.adapter.Reign() == 0 {
-		return
+		return false
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), transferTimeout)
 	defer cancel()
-	if err := srv.api.HandOver(ctx, ""); err != nil && srv.cluster.adapter.Reign() != 0 {
+	err := srv.api.HandOver(ctx, "")
+	leader, isSelf, _ := srv.cluster.adapter.Leader() // a concurrent transfer may have succeeded instead
+	if err != nil && (leader == "" || isSelf) {
 		srv.log.Warn("leadership transfer failed; the other nodes will elect a leader after this one exits", "error", err)
-		return
+		return false
 	}
 	srv.log.Info("leadership transferred to another node")
+	return true
 }
 
 // transferBudget returns the share of --drain-timeout reserved for transferring leadership.

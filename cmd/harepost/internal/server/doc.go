@@ -22,7 +22,8 @@
 // immediately, which is safe because sends are synced before they are acknowledged.
 //
 // A leader first waits for its attempts and transfers leadership, which takes up to five seconds of
-// --drain-timeout. It forwards the remaining requests to the new leader.
+// --drain-timeout. It then stays as a follower for two election timeouts, and forwards the remaining
+// requests to the new leader.
 //
 // After a failed write or sync, the process exits with status 3 without draining. Its state in memory
 // may include changes that never reached the disk, and only the recovery at the next start can

@@ -28,16 +28,18 @@ func (srv *Server) drain(served <-chan error) error {
 	srv.log.Info("draining", "delay", srv.cfg.DrainDelay, "timeout", srv.cfg.DrainTimeout)
 	srv.api.Drain()
 	graceEnd := time.Now().Add(min(keepAliveGrace, srv.requestDrain()))
-	select {
-	case <-time.After(srv.cfg.DrainDelay):
-	case err := <-srv.failed:
-		return srv.storageFailed(err)
+	if err := srv.keepServing(srv.cfg.DrainDelay); err != nil {
+		return err
 	}
 	began := time.Now()
-	srv.transferLeadership()
+	stayEnd := began
+	if srv.transferLeadership() {
+		stay := srv.stayAfterTransfer(time.Since(began))
+		srv.log.Info("staying as a follower while the other nodes finish the election", "duration", stay)
+		stayEnd = time.Now().Add(stay)
+	}
 	areFinished := srv.finishAttempts()
-	time.Sleep(time.Until(graceEnd))
-	if err := srv.storageFailureOr(nil); err != nil {
+	if err := srv.keepServing(max(time.Until(graceEnd), time.Until(stayEnd))); err != nil {
 		return err
 	}
 	srv.finishRequests(served)
@@ -46,6 +48,25 @@ func (srv *Server) drain(served <-chan error) error {
 		srv.drained = srv.cfg.DrainTimeout
 	}
 	return nil
+}
+
+// keepServing waits for d. If the storage fails, it returns that failure immediately.
+func (srv *Server) keepServing(d time.Duration) error {
+	select {
+	case <-time.After(d):
+		return srv.storageFailureOr(nil)
+	case err := <-srv.failed:
+		return srv.storageFailed(err)
+	}
+}
+
+// stayAfterTransfer returns how long a former leader keeps running, if its transfer took elapsed.
+// Its vote may have elected the successor while the third node still syncs its own vote. Until that node
+// responds, the successor has a majority only with this one, and would step down without it.
+// The last requests keep their share of --drain-timeout.
+func (srv *Server) stayAfterTransfer(elapsed time.Duration) time.Duration {
+	remaining := max(srv.cfg.DrainTimeout-srv.requestDrain()-elapsed, 0)
+	return min(2*srv.cfg.ElectionTimeout, remaining)
 }
 
 // finishAttempts stops the start of attempts, and reports whether the running ones have ended in time.
