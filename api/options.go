@@ -88,7 +88,7 @@ type Options struct {
 	// Cluster is this node's cluster and NodeID its id. Both are unset on a standalone server.
 	Cluster        Cluster
 	NodeID         string
-	LeaderPatience time.Duration // how long a request waits for a leader, and one to an inbox five times as long; 1 s
+	LeaderPatience time.Duration // how long a request waits for a leader, and one to an inbox up to five times as long; 2 s
 	LeaderWaiters  int           // requests waiting for a leader, beyond which they get 503; 1024
 	ProxyTimeout   time.Duration // time for the leader to respond to a forwarded request; 30 s
 	ReadyLag       uint64        // entries that a ready node may be behind; 1000
@@ -144,7 +144,7 @@ func (o Options) withDefaults() Options {
 	o.WriteTimeout = cmp.Or(o.WriteTimeout, 30*time.Second)
 	o.IdleTimeout = cmp.Or(o.IdleTimeout, 75*time.Second)
 	o.LingerTimeout = cmp.Or(o.LingerTimeout, 500*time.Millisecond)
-	o.LeaderPatience = cmp.Or(o.LeaderPatience, time.Second)
+	o.LeaderPatience = cmp.Or(o.LeaderPatience, 2*time.Second) // a vote takes a second on a disk with syncs of 150 ms
 	o.LeaderWaiters = cmp.Or(o.LeaderWaiters, 1024)
 	o.ProxyTimeout = cmp.Or(o.ProxyTimeout, 30*time.Second)
 	o.ReadyLag = cmp.Or(o.ReadyLag, 1000)

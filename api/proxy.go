@@ -52,9 +52,11 @@ var (
 	}
 )
 
-// sentOncePatience multiplies Options.LeaderPatience for an inbox. An election takes up to two seconds, and
-// GitHub waits for ten.
-const sentOncePatience = 5
+// sentOncePatience extends Options.LeaderPatience for an inbox, to five seconds at most. An election takes up
+// to two seconds, the manual's proxies wait for seven, and GitHub for ten.
+func sentOncePatience(usual time.Duration) time.Duration {
+	return max(usual, min(5*usual, 5*time.Second))
+}
 
 // unreachableLogInterval is the minimum interval between warnings about an unreachable leader.
 const unreachableLogInterval = 30 * time.Second
@@ -158,7 +160,7 @@ func (s *Server) handleOnLeader(c *web.Call) error {
 	cluster, isSentOnce := s.o.Cluster, c.Route.Flags&web.SentOnce != 0
 	until := s.now().Add(s.proxy.leaderWait)
 	if isSentOnce {
-		until = s.now().Add(sentOncePatience * s.proxy.leaderWait)
+		until = s.now().Add(sentOncePatience(s.proxy.leaderWait))
 	}
 	var unanswered error // of an earlier leader, which may have accepted the request
 	tried := ""          // the leader that was tried without success; reset when leadership changes
