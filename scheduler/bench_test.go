@@ -306,8 +306,8 @@ func TestBytesPerLane(t *testing.T) {
 	}
 	perItem := (heapBytes() - before) / (4 * lanes)
 	t.Logf("%d bytes per lane, %d per item in memory", perLane, perItem)
-	if perLane > 1400 || perItem > 150 { // a lane and a URL
-		t.Errorf("%d bytes per lane, want at most 1400; %d per item, want at most 150", perLane, perItem)
+	if perLane > 1450 || perItem > 150 { // a lane and a URL
+		t.Errorf("%d bytes per lane, want at most 1450; %d per item, want at most 150", perLane, perItem)
 	}
 	runtime.KeepAlive(s)
 }

@@ -349,10 +349,10 @@ func turnInvariants(s *Scheduler, ready int) error {
 			for j, e := range s.fair.heaps.at(ash.ready).entries {
 				l := s.lanes.at(laneRef(e.ref))
 				sh := &l.shares[b]
-				if *s.fair.lanePlaces[b].at(e.ref) != uint32(j+1) || e.key != sh.tag || !l.isOpen(band(b)) || len(s.fair.heaps.at(sh.ready).entries) == 0 || s.fair.heaps.at(ash.ready).entries[max(j-1, 0)/4].key > e.key {
+				if *s.fair.lanePlaces[b].at(e.ref) != uint32(j+1) || e.key != sh.tag || !l.isOpen(band(b)) || sh.isEmpty() || s.fair.heaps.at(ash.ready).entries[max(j-1, 0)/4].key > e.key {
 					return fmt.Errorf("band %d: lane %d has an invalid fair-queue entry: %+v", b, e.ref, e)
 				}
-				seen += len(s.fair.heaps.at(sh.ready).entries)
+				seen += s.fair.readyURLs(sh)
 			}
 		}
 		if t.ready != seen-before {
@@ -363,17 +363,19 @@ func turnInvariants(s *Scheduler, ready int) error {
 	for _, r := range s.byKey {
 		l := s.lanes.at(r)
 		for b := range l.shares {
-			if h := l.shares[b].ready; h != 0 && len(s.fair.heaps.at(h).entries) == 0 {
-				return fmt.Errorf("band %d: lane %d keeps an empty heap", b, r)
-			}
-			for j, e := range s.fair.heaps.at(l.shares[b].ready).entries {
-				u := s.urls.at(urlRef(e.ref))
-				if *s.fair.urlPlaces.at(e.ref) != uint32(j+1) || e.key != u.tag || !u.ready || u.band != band(b) || s.fair.heaps.at(l.shares[b].ready).entries[max(j-1, 0)/4].key > e.key {
-					return fmt.Errorf("band %d: URL %d has an invalid fair-queue entry: %+v", b, e.ref, e)
+			for c, h := range l.shares[b].ready {
+				if h != 0 && len(s.fair.heaps.at(h).entries) == 0 {
+					return fmt.Errorf("band %d: lane %d keeps an empty heap", b, r)
 				}
-				inLanes++
-				if l.isOpen(band(b)) {
-					inOpen++
+				for j, e := range s.fair.heaps.at(h).entries {
+					u := s.urls.at(urlRef(e.ref))
+					if *s.fair.urlPlaces.at(e.ref) != uint32(j+1) || e.key != u.tag || !u.ready || u.band != band(b) || u.class != Class(c) || e.before(s.fair.heaps.at(h).entries[max(j-1, 0)/4]) {
+						return fmt.Errorf("band %d: URL %d has an invalid fair-queue entry: %+v", b, e.ref, e)
+					}
+					inLanes++
+					if l.isOpen(band(b)) {
+						inOpen++
+					}
 				}
 			}
 		}

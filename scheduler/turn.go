@@ -81,24 +81,20 @@ func (q *fairQueue) freeSlots() int { return q.opts.Slots - q.flights + int(q.tu
 // maxNotFast returns the slots of the unknown and the slow band together.
 func (q *fairQueue) maxNotFast() int32 { return int32(max(1, q.opts.Slots*3/4)) }
 
-// A share is the fair-queueing state of an account or lane in one band.
+// A share is the fair-queueing state of an account in one band.
 type share struct {
 	tag   int64   // virtual time at which its next attempt starts
 	now   int64   // virtual time of the entries in ready
-	ready heapRef // lanes of an account, or URLs of a lane, by their tags; 0 if there is none
+	ready heapRef // its lanes, by their tags; 0 if there is none
 }
 
-// makeReady adds the URL to its band's fair queue.
+// makeReady adds a URL with a due item to its band's fair queue, or updates its place there.
 func (q *fairQueue) makeReady(r urlRef, u *url) {
-	if u.ready {
-		return
-	}
-	u.ready = true
 	l := q.lanes.at(u.lane)
 	sh := &l.shares[u.band]
-	u.tag = max(u.tag, sh.now)
-	isFirst := q.heaps.add(&sh.ready, &q.urlPlaces, uint32(r), u.tag)
-	if l.isOpen(u.band) {
+	wasReady, isFirst := u.ready, sh.isEmpty()
+	q.placeURL(r, u, sh)
+	if !wasReady && l.isOpen(u.band) {
 		q.turns[u.band].ready++
 		if isFirst {
 			q.enterTurns(u.lane, l, u.band)
@@ -111,10 +107,10 @@ func (q *fairQueue) remove(r urlRef, u *url) {
 	u.ready = false
 	l := q.lanes.at(u.lane)
 	sh := &l.shares[u.band]
-	q.heaps.remove(&sh.ready, &q.urlPlaces, uint32(r))
+	q.heaps.remove(&sh.ready[u.class], &q.urlPlaces, uint32(r))
 	if l.isOpen(u.band) {
 		q.turns[u.band].ready--
-		if sh.ready == 0 {
+		if sh.isEmpty() {
 			q.leaveTurns(u.lane, l, u.band)
 		}
 	}
@@ -131,7 +127,7 @@ func (q *fairQueue) setOpen(r laneRef, l *lane, open, longFull bool) {
 	}
 	l.open, l.longFull = open, longFull
 	for b := range bands {
-		n := len(q.heaps.at(l.shares[b].ready).entries)
+		n := q.readyURLs(&l.shares[b])
 		switch {
 		case n == 0, was[b] == l.isOpen(b):
 		case !was[b]:
@@ -169,8 +165,7 @@ func (q *fairQueue) nextTurn() (urlRef, bool) {
 		b := q.bandTurn
 		if a, ok := q.turns[b].accounts.first(); ok && q.hasSlot(b) {
 			l, _ := q.heaps.at(q.accounts.at(accountRef(a.ref)).shares[b].ready).first()
-			u, _ := q.heaps.at(q.lanes.at(laneRef(l.ref)).shares[b].ready).first()
-			return urlRef(u.ref), true
+			return q.nextURL(q.lanes.at(laneRef(l.ref)), b), true
 		}
 	}
 	return 0, false
@@ -181,7 +176,7 @@ func (q *fairQueue) serve(u *url, l *lane) {
 	t, sh, ash := &q.turns[u.band], &l.shares[u.band], &q.accounts.at(l.account).shares[u.band]
 	t.now = max(t.now, ash.tag)
 	ash.now = max(ash.now, sh.tag)
-	sh.now = max(sh.now, u.tag)
+	sh.advance(u, l)
 }
 
 // charge adds cost, in microseconds and possibly negative, to the tags of a URL, its lane and its
@@ -189,13 +184,10 @@ func (q *fairQueue) serve(u *url, l *lane) {
 func (q *fairQueue) charge(r urlRef, u *url, l *lane, cost int64) {
 	b := u.band
 	t, sh, ash := &q.turns[b], &l.shares[b], &q.accounts.at(l.account).shares[b]
-	u.tag = min(u.tag+cost, sh.now+maxLag)
+	q.chargeURL(r, u, sh, cost)
 	sh.tag = min(sh.tag+cost, ash.now+maxLag)
 	ash.tag = min(ash.tag+cost, t.now+maxLag)
-	if u.ready {
-		q.heaps.at(sh.ready).set(&q.urlPlaces, uint32(r), u.tag)
-	}
-	if l.isOpen(b) && sh.ready != 0 {
+	if l.isOpen(b) && !sh.isEmpty() {
 		q.heaps.at(ash.ready).set(&q.lanePlaces[b], uint32(u.lane), sh.tag)
 	}
 	if ash.ready != 0 {

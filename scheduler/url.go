@@ -61,6 +61,7 @@ type url struct {
 	stopped bool   // starts nothing until a deferred item resumes
 	outage  Reason // the Claim.Outage of a deferred attempt, until another attempt has a result
 	band    band
+	class   Class // of the heap that has a ready URL, see urlTurns
 	tag     int64 // start tag within the lane
 
 	isIdle             bool // empty, and in the list of idle URLs
