@@ -16,7 +16,8 @@
 //
 // [Options].URLs bounds how many URLs of a lane have their own state. When a lane is at that limit, a
 // new URL evicts an idle URL. If no URL is idle, further URLs use the lane's shared queue, which has
-// hash 0 and is lane.rest in the code.
+// hash 0 and is lane.rest in the code. URLs whose work is due much later count for at most half of
+// that limit; see isFull. A 429 affects the lane only if its URLs share a limit; see sharesLimit.
 //
 // # Unpaced items
 //
@@ -54,7 +55,7 @@
 //   - A stored item at or past diskNext is dropped from memory and read back later.
 //   - If a head exceeds Options.HeadItems stored items, its last items are dropped from memory, and
 //     diskNext moves back to the first dropped item.
-//   - Under memory pressure, a stored item that is due much later is dropped from memory.
+//   - A stored item that is due much later may be dropped from memory; see leaveFar.
 //   - When an in-memory item becomes a stored item, it is dropped from memory by the same rules. Each
 //     call processes a bounded number of such items.
 //   - When few stored items are left in memory and the item at diskNext is due, the URL requests a
@@ -132,7 +133,8 @@
 // failing URLs a quarter. The last two bands together may use three quarters, so fast URLs find a
 // slot however many attempts hang.
 //
-// Within a URL, first attempts get four of every seven starts, retries two and replays one.
+// Within a URL, first attempts get four of every seven starts, retries two and replays one. URLs
+// with one delivery each take the same turns within their lane, the oldest first; see urlTurns.
 //
 // # Long attempts
 //
@@ -223,6 +225,7 @@
 // bounded steps, with two exceptions that cost tens of nanoseconds per URL: a higher-level wheel slot
 // cascades as a whole, and a backward clock step expires the timers of all URLs. Filling a tail
 // visits all of the URL's items in memory, and OldestDue visits all URLs that have deferred items.
+// While a lane's attempts hang, Next visits the lane's ready URLs.
 // The scheduler never releases memory. Once it has reached its peak size, it allocates nothing per
 // item of a healthy URL.
 //

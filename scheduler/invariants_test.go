@@ -190,7 +190,7 @@ func claimInvariants(s *Scheduler) error {
 
 // laneInvariants checks a lane's counters and its membership in the fair queues.
 func laneInvariants(s *Scheduler, r laneRef, l *lane) error {
-	var urls, idle, due, tried, broken, flights int32
+	var urls, idle, due, far, tried, broken, flights int32
 	for ur, prev := l.firstURL, urlRef(0); ur != 0; ur = s.urls.at(ur).next {
 		u := s.urls.at(ur)
 		if u.lane != r || u.prev != prev || (u.hash == 0) != (l.rest == ur) {
@@ -198,11 +198,11 @@ func laneInvariants(s *Scheduler, r laneRef, l *lane) error {
 		}
 		prev = ur
 		urls, flights = urls+1, flights+u.flights
-		idle, due = idle+b2i(u.isIdle), due+b2i(u.isDue)
+		idle, due, far = idle+b2i(u.isIdle), due+b2i(u.isDue), far+b2i(u.isFar)
 		tried, broken = tried+b2i(u.marks.tried), broken+b2i(u.marks.broken)
 	}
-	got := []int32{l.urls, l.idle, l.due, l.tried, l.broken, l.flights}
-	if want := []int32{urls, idle, due, tried, broken, flights}; !slices.Equal(got, want) {
+	got := []int32{l.urls, l.idle, l.due, l.far, l.tried, l.broken, l.flights}
+	if want := []int32{urls, idle, due, far, tried, broken, flights}; !slices.Equal(got, want) {
 		return fmt.Errorf("counts are %v, want %v", got, want)
 	}
 	switch held := s.laneHeldUntil(l); {

@@ -70,6 +70,8 @@ type delivery struct {
 	returned bool      // out of log order, so it may be settled late
 	place    int       // in ids
 	begun    Time
+
+	overtaken int // see countOvertaken
 }
 
 func (d *delivery) lane() laneID { return laneID{d.k, d.item.Unpaced} }
@@ -216,7 +218,7 @@ func (m *model) startOne() error {
 	case m.flights[k]-int(m.s.lanes.at(m.s.byKey[k]).overlong) >= m.s.opts.LaneConcurrency, m.flights[k]-int(m.s.lanes.at(m.s.byKey[k]).long) >= overlongShare*m.s.opts.LaneConcurrency:
 		return fmt.Errorf("started %v over the limit of its lane", d)
 	}
-	l.state, l.begun = itemInFlight, m.now
+	l.state, l.begun, l.overtaken = itemInFlight, m.now, 0
 	m.flights[k]++
 	if q := m.quotas[d.Lane]; q != nil {
 		if q.used == 0 || m.now >= q.since+Time(q.Seconds)*1000 {
@@ -224,6 +226,29 @@ func (m *model) startOne() error {
 		}
 		if q.used++; q.used == q.Starts {
 			m.usedUp++
+		}
+	}
+	return m.countOvertaken(l)
+}
+
+// maxOvertaken is how many later first attempts of its lane may pass one that could start.
+const maxOvertaken = 3
+
+// countOvertaken counts a start against the first attempts that it has passed. It leaves out the URLs and
+// lanes with hanging attempts, which try their newest deliveries.
+func (m *model) countOvertaken(started *delivery) error {
+	if u := m.urlOf(started); started.item.Class != Fresh || u.band != bandUnknown || u.tail != 0 || m.s.fair.hangs(m.s.lanes.at(u.lane)) {
+		return nil
+	}
+	for id, d := range m.live {
+		if d.lane() != started.lane() || d.item.Class != Fresh || d.item.Due >= started.item.Due-tickMs {
+			continue
+		}
+		if u := m.urlOf(d); m.s.items.at(m.s.byID[id]).waiting() && u.ready && u.band == bandUnknown {
+			d.overtaken++
+			if d.overtaken > maxOvertaken {
+				return fmt.Errorf("%v was overtaken %d times, last by %v", d.item, d.overtaken, started.item)
+			}
 		}
 	}
 	return nil
@@ -583,6 +608,9 @@ func (m *model) checkOldest() error {
 	return nil
 }
 
+// maxRereads is how often a page may be read while no time passes and nothing starts.
+const maxRereads = 8
+
 // settle does all work possible at the current time, and checks that no startable item remains.
 func (m *model) settle() error {
 	for {
@@ -594,10 +622,15 @@ func (m *model) settle() error {
 			}
 			m.wake()
 		}
-		for {
+		for reads := make(map[PageRequest]int); ; {
 			m.ask()
 			if len(m.reads) == 0 {
 				break
+			}
+			p := m.reads[len(m.reads)-1].PageRequest
+			reads[p]++
+			if reads[p] > maxRereads {
+				return fmt.Errorf("%+v was read %d times", p, reads[p])
 			}
 			for len(m.reads) > 0 {
 				m.read()
@@ -749,6 +782,9 @@ func TestEveryDeliveryIsStartedOnceAtLength(t *testing.T) {
 		o.URLs = 2 + rnd.IntN(6)
 		m := newModel(o, rnd.IntN)
 		m.urls, m.unpaced = rnd.IntN(8), rnd.IntN(3)
+		if seed%3 == 0 { // half of the deliveries have a URL of their own
+			m.urls, m.s.opts.URLs = 1<<20, 10+rnd.IntN(100)
+		}
 		if err := m.run(history, 20); err != nil {
 			t.Fatalf("seed %d: %v", seed, err)
 		}

@@ -48,3 +48,40 @@ func TestFarRetriesWaitOnDisk(t *testing.T) {
 		t.Errorf("%d started of %d", started, lanes*each)
 	}
 }
+
+// AddPage overwrites the shared queue's cursor. An item that is left to that cursor meanwhile must not be lost.
+func TestItemLeftOnDiskDuringASharedPageIsFound(t *testing.T) {
+	const later = clock + 2*farMs
+	retry := func(n int, url uint64, due Time) Item {
+		return Item{ID: num(n), Due: due, Attempt: 2, Class: Retry, URL: url}
+	}
+	for name, c := range map[string]struct {
+		options Options
+		item    func(n int) Item
+	}{
+		"a sparse URL":      {Options{HeadItems: minHeadItems}, func(n int) Item { return retry(n, 1, clock) }},
+		"memory pressure":   {Options{MemoryItems: 16}, func(n int) Item { return retry(n, uint64(n), later) }},
+		"too many far URLs": {Options{URLs: 4}, func(n int) Item { return retry(n, uint64(n), later) }},
+	} {
+		w := newSim(t, 1, c.options)
+		l := w.lane(home, steady(workTime))
+		w.s.Restore(home, Position{}, clock)
+		shared, _ := w.s.NextPage() // its snapshot is empty
+		for n := 1; n <= 20; n++ {
+			w.live[num(n)] = &simDelivery{id: num(n), lane: l}
+			w.add(w.live[num(n)], c.item(n))
+		}
+		for n := 1; n <= minHeadItems/2; n++ { // the head of the sparse URL runs out
+			w.s.Cancel(home, num(n))
+			delete(w.live, num(n))
+		}
+		if own, ok := w.s.NextPage(); ok {
+			w.s.AddPage(own, Page{Items: l.disk[minHeadItems/2:][:1], More: true}, clock)
+		}
+		w.s.AddPage(shared, Page{}, clock)
+		w.run(60)
+		if len(w.live) > 0 {
+			t.Errorf("%s: %d deliveries were never started", name, len(w.live))
+		}
+	}
+}

@@ -301,18 +301,22 @@ func (s *Scheduler) endAttempt(u *url, i itemRef) {
 
 // applyVerdict passes the result of an attempt to the controls of its URL and lane.
 func (s *Scheduler) applyVerdict(u *url, l *lane, n *item, begun Time, e Ended) {
-	if e.Verdict == Erred && Time(e.Took.Milliseconds()) >= slowAfter {
-		e.Verdict = Faulty // first attempts would hold slots as if they hung
+	if Time(e.Took.Milliseconds()) >= slowAfter {
+		l.slowWorks = e.Verdict.working()
+		if e.Verdict == Erred {
+			e.Verdict = Faulty // first attempts would hold slots as if they hung
+		}
 	}
 	if u.refusesJob(e) {
 		u.jobs.refused(begun, s.now, u.flights)
 		e.Verdict = Rejected // no concern of the pacer or the breaker
 	}
+	s.noteFirstResponses(u, l, e)
 	ofURL, ofLane := e, Ended{Took: e.Took}
 	switch {
 	case e.Unreachable && !l.isUnpaced(): // an unpaced URL counts it, since its lane has no breaker
 		ofURL, ofLane = Ended{Took: e.Took}, e
-	case e.Verdict == Throttled && l.sharesLimit():
+	case e.Verdict == Throttled && l.sharesLimit(u, e.RetryAfter):
 		ofLane = e
 	case e.Verdict == Healthy:
 		ofLane.Verdict = Healthy

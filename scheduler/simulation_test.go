@@ -51,6 +51,7 @@ type simEvent struct {
 type simLane struct {
 	key      LaneKey
 	url      uint64 // of the deliveries that send adds
+	hasIDs   bool   // instead each delivery has its own URL, as with /orders/4711
 	receiver receiver
 	hasJobs  bool // its timeouts are above LongAfter
 	limits   LaneLimits
@@ -61,6 +62,7 @@ type simLane struct {
 
 	starts, healthy, refused, failed int
 	evicted                          int
+	shared                           int     // starts of URLs that had no state of their own
 	worker                           int64   // worker time of finished attempts, in microseconds
 	waits                            []int64 // dispatch delays of first attempts, in microseconds
 
@@ -75,6 +77,9 @@ type simLane struct {
 	rateCount float64
 	rateMin   float64 // minimum of count/rate - time
 	rateSlack float64 // extra starts allowed by limit changes, clock steps and restarts
+
+	reads      map[PageRequest]int // see mayRead
+	readsSince int64
 }
 
 type simDelivery struct {
@@ -229,12 +234,18 @@ func (w *sim) listen() {
 	}
 }
 
+// lanesHaveIDs is the default of simLane.hasIDs; see TestScenesWithAnIDInThePath.
+var lanesHaveIDs bool
+
 func (w *sim) lane(k LaneKey, r receiver) *simLane {
-	l := &simLane{key: k, receiver: r}
+	l := &simLane{key: k, receiver: r, hasIDs: lanesHaveIDs}
 	w.lanes[k] = l
 	w.sorted = append(w.sorted, l)
 	return l
 }
+
+// firstOwnURL is above the URLs that tests name.
+const firstOwnURL = 1 << 32
 
 // send adds a delivery that is due after a while.
 func (w *sim) send(l *simLane, c Class, wait Time) *simDelivery {
@@ -243,7 +254,11 @@ func (w *sim) send(l *simLane, c Class, wait Time) *simDelivery {
 	binary.BigEndian.PutUint64(d.id[8:], w.nextID)
 	w.live[d.id] = d
 	l.waiting++
-	w.add(d, Item{ID: d.id, Due: w.clock() + wait, Attempt: 1, Class: c, URL: l.url})
+	url := l.url
+	if l.hasIDs {
+		url = firstOwnURL + w.nextID
+	}
+	w.add(d, Item{ID: d.id, Due: w.clock() + wait, Attempt: 1, Class: c, URL: url})
 	return d
 }
 
@@ -270,6 +285,7 @@ func (w *sim) readPage(p PageRequest) {
 	incarnation, l := w.incarnation, w.lanes[p.Lane]
 	w.reading++
 	w.pages++
+	w.mayRead(l, p)
 	w.in(500+w.rnd.Int64N(3000), func() {
 		if incarnation != w.incarnation {
 			return
@@ -293,6 +309,18 @@ func (w *sim) readPage(p PageRequest) {
 		}
 		w.s.AddPage(p, page, w.clock())
 	})
+}
+
+// mayRead checks that a lane that starts nothing does not read the same page again and again.
+func (w *sim) mayRead(l *simLane, p PageRequest) {
+	const maxReadsPerSecond = 20
+	if l.reads == nil || l.startedAt >= l.readsSince || w.at > l.readsSince+seconds(1) {
+		l.reads, l.readsSince = make(map[PageRequest]int), w.at
+	}
+	l.reads[p]++
+	if l.reads[p] > maxReadsPerSecond {
+		w.fail("%+v was read %d times within a second", p, l.reads[p])
+	}
 }
 
 // readBackwards serves a reversed page request from a sorted queue. It examines at most scan entries.
@@ -320,6 +348,10 @@ func readBackwards(queue []Item, p PageRequest, scan int, stale func(Item) bool)
 // started checks that an attempt may start, and makes it.
 func (w *sim) started(got Dispatch) {
 	d := w.live[got.Item.ID]
+	if d != nil && got.Item.URL == 0 && d.item.URL != 0 {
+		got.Item.URL = d.item.URL
+		d.lane.shared++
+	}
 	if d == nil || d.busy || d.item != got.Item || d.lane.key != got.Lane {
 		w.fail("started %+v, which is %+v", got, d)
 	}
@@ -401,7 +433,7 @@ func (w *sim) record(d *simDelivery, e Ended) {
 
 // mayStart checks the invariants of a start. It runs too often to afford a call of Helper.
 func (w *sim) mayStart(l *simLane, d *simDelivery) {
-	sl := w.s.urls.at(w.s.byURL[urlKey{l.key, 0, false}])
+	sl := w.s.urls.at(w.s.items.at(w.s.byID[d.id]).url)
 	t, long := &w.s.fair.turns[sl.band], int(w.s.fair.turns[bandLong].flights)
 	parallel := w.opts.LaneConcurrency
 	if l.limits.Parallelism > 0 {
@@ -426,7 +458,7 @@ func (w *sim) mayStart(l *simLane, d *simDelivery) {
 	case !w.clockWrong && w.at < l.holdUntil-1000:
 		w.fail("%v: started %d us before the end of its Retry-After", l.key, l.holdUntil-w.at)
 	}
-	if l.isOpen && (!l.erred || d.item.Class != Fresh) {
+	if l.isOpen && !l.hasIDs && (!l.erred || d.item.Class != Fresh) {
 		if l.probedAt > 0 && !w.clockWrong && w.at-l.probedAt < int64(retryProbe)*1000-1000 {
 			w.fail("%v: a probe %d us after the one before", l.key, w.at-l.probedAt)
 		}

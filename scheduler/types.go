@@ -199,7 +199,8 @@ type Options struct {
 	MemoryItems int
 
 	// URLs is how many URLs of a lane have their own state; the others share one. An
-	// application that puts an order's number into the path has far more. Default 10,000.
+	// application that puts an order's number into the path has far more. Half as many again
+	// may have it if most of their work is due much later. Default 10,000.
 	URLs int
 
 	// IdleLanes is the maximum number of idle URLs whose state is kept. Default 65,536.

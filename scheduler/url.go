@@ -53,10 +53,12 @@ type url struct {
 	pagedAt  Time   // when the last page arrived
 	pageNext urlRef // in the list of wanted pages
 
-	throttledAt Time // the last 429; 0: there was none
-	marks       marks
+	marks        marks
+	refusedFirst bool // its first response was 429, and it has not succeeded since; see firstRefusals
+	throttledAt  Time // the last 429; 0: there was none
 
 	isDue   bool   // something is due and not started
+	isFar   bool   // counted in lane.far
 	ready   bool   // in the fair queue
 	stopped bool   // starts nothing until a deferred item resumes
 	outage  Reason // the Claim.Outage of a deferred attempt, until another attempt has a result
@@ -96,6 +98,7 @@ func (s *Scheduler) refreshURL(r urlRef, u *url) {
 	s.reband(r, u)
 	l := s.lanes.at(u.lane)
 	due, waits := s.heads.first(u)
+	l.setFar(u, waits && due >= s.now+farMs)
 	if waits || u.busy > 0 {
 		s.unidle(r, u)
 	}

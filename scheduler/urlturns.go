@@ -59,10 +59,21 @@ func (q *fairQueue) nextURL(l *lane, b band) urlRef {
 	for {
 		c := classTurns[t.turn]
 		t.turn = (t.turn + 1) % uint8(len(classTurns))
-		if first, ok := q.heaps.at(t.ready[c]).first(); ok && (c == Fresh || b == bandUnknown || first.key == lowest) {
+		heap := q.heaps.at(t.ready[c])
+		switch first, ok := heap.first(); {
+		case !ok:
+		case c == Fresh && b == bandUnknown && q.hangs(l):
+			return urlRef(heap.last().ref)
+		case c == Fresh, b == bandUnknown, first.key == lowest:
 			return urlRef(first.ref)
 		}
 	}
+}
+
+// hangs reports whether attempts without a response hold half of a lane's limit. The oldest deliveries may be
+// the cause, so the newest go first, as from the tail of one URL.
+func (q *fairQueue) hangs(l *lane) bool {
+	return 2*l.overlong >= q.maxInFlight(l) && !l.slowWorks && !l.isUnpaced()
 }
 
 // advance moves virtual time to the tag of the URL being served. If it is there already, it moves by one

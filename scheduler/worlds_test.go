@@ -58,6 +58,9 @@ func randomWorld(t *testing.T, seed uint64, wrongClocks bool) *world {
 		IdleLanes:          64, // enough that no lane's rate history is evicted
 		InitialConcurrency: 1 + rnd.IntN(3),
 	}
+	if lanesHaveIDs {
+		o.URLs, o.IdleLanes = 8<<rnd.IntN(6), 0
+	}
 	w := &world{sim: newSim(t, seed, o), length: 30 + 150*rnd.Float64(), well: map[*simLane]bool{}}
 	until := seconds(w.length)
 	for n := range 1 + rnd.IntN(3) {
@@ -187,7 +190,7 @@ func (w *world) wrongClock() {
 
 // checkHealthyWait checks a healthy lane's wait against maxHealthyWait.
 func (w *world) checkHealthyWait(l *simLane, d *simDelivery) {
-	if !w.well[l] || w.clockWrong {
+	if !w.well[l] || w.clockWrong || l.hasIDs { // a new URL has no claim to the slots of fast ones
 		return
 	}
 	// Free slots count only from when the delivery was due.

@@ -1,0 +1,102 @@
+package scheduler
+
+import "time"
+
+// sharesLimit reports whether a URL's 429 appears to come from a rate limit on the whole lane. Many APIs
+// limit per key, and Slack limits each workspace as well as each URL.
+//
+// The evidence is always URLs that are both refused and accepted. A URL that returns only 429 proves
+// nothing, because it may belong to another customer than its neighbours. A busy URL shows both within a
+// minute. A URL with one delivery shows the second only when its retry succeeds.
+func (l *lane) sharesLimit(u *url, retryAfter time.Duration) bool {
+	return l.isMostlyThrottled() || l.firstRefusals.explain(u, retryAfter)
+}
+
+// isMostlyThrottled reports whether at least four URLs were used recently, and three quarters are throttled.
+func (l *lane) isMostlyThrottled() bool { return l.tried >= 4 && 4*l.throttled >= 3*l.tried }
+
+// isThrottled reports whether the URL recently returned both successes and 429s.
+func (u *url) isThrottled(now Time) bool {
+	well, _ := u.counts()
+	return u.throttledAt != 0 && now-u.throttledAt < healthWindow && well > 0
+}
+
+const (
+	// A limit is suspected once the refused first requests outnumber the successes by minRefusedURLs. It is
+	// taken as found when minRecoveredURLs of them have succeeded after all.
+	minRefusedURLs   = 8
+	minRecoveredURLs = 3
+
+	// A burst would spend an attempt of each delivery before the first retry can give that evidence. So
+	// after floodedURLs, the lane waits once for floodPause, and starts slowly.
+	floodedURLs = 50
+	floodPause  = 1000 // ms
+
+	// The evidence lasts for refusalMemory, which spans the period of a limit per minute. But after
+	// each 429 that it explains, some URL must recover within its Retry-After and recoveryWait. Otherwise
+	// URLs that always refuse would hold up a host that has recently met its limit.
+	refusalMemory = 90_000 // ms
+	recoveryWait  = 5000   // ms
+)
+
+// firstRefusals counts a lane's URLs that have refused their first request with 429. No earlier request can
+// have used up a limit of such a URL. So either it always refuses, or the limit is its host's, and only in
+// that case does its retry succeed.
+type firstRefusals struct {
+	expiresAt Time
+	pause     uint32 // the longest Retry-After of a URL that has recovered, in milliseconds
+	refused   uint8  // less the successes of other URLs
+	recovered uint8
+	hasPaused bool // for floodPause
+}
+
+func (f *firstRefusals) isFound() bool { return f.recovered == minRecoveredURLs }
+
+// explain reports whether the limit is found, and a URL's 429 looks like those that have shown it. It
+// does not if the URL keeps refusing, or asks for a much longer wait.
+func (f *firstRefusals) explain(u *url, retryAfter time.Duration) bool {
+	return f.isFound() && u.refusedFirst && u.pacer.streak < holdAfter && retryAfter.Milliseconds() <= 2*int64(f.pause)
+}
+
+// noteFirstResponses updates l.firstRefusals with a result that the URL has not counted yet.
+func (s *Scheduler) noteFirstResponses(u *url, l *lane, e Ended) {
+	f := &l.firstRefusals
+	if f.expiresAt <= s.now || f.expiresAt > s.now+refusalMemory { // or the clock was set back
+		if f.isFound() && !l.isMostlyThrottled() {
+			l.pacer = newPacer(s.opts.InitialConcurrency, s.now)
+		}
+		*f = firstRefusals{}
+	}
+	switch {
+	case l.isUnpaced():
+	case e.Verdict == Throttled:
+		l.noteRefusal(u, e.RetryAfter, s.now)
+	case e.Verdict == Healthy && u.refusedFirst:
+		u.refusedFirst = false
+		if f.isFound() || f.refused >= minRefusedURLs {
+			f.recovered, f.expiresAt = min(f.recovered+1, minRecoveredURLs), s.now+refusalMemory
+			f.pause = max(f.pause, uint32(min(max(u.holdUntil-u.throttledAt, 0), healthWindow)))
+		}
+	case e.Verdict == Healthy && f.refused > 0:
+		f.refused--
+	}
+}
+
+// noteRefusal is noteFirstResponses for a 429.
+func (l *lane) noteRefusal(u *url, retryAfter time.Duration, now Time) {
+	f := &l.firstRefusals
+	isFirst := !u.refusedFirst && u.pacer.succeededAt == 0 && u.flights == 0 // a running attempt may yet succeed
+	u.refusedFirst = u.refusedFirst || isFirst
+	if f.explain(u, retryAfter) {
+		f.expiresAt = min(f.expiresAt, now+Time(retryAfter.Milliseconds())+recoveryWait)
+	}
+	if !isFirst || f.isFound() {
+		return
+	}
+	f.refused, f.expiresAt = min(f.refused+1, floodedURLs), now+refusalMemory
+	if f.refused == floodedURLs && !f.hasPaused {
+		f.hasPaused = true
+		l.holdUntil = max(l.holdUntil, now+floodPause)
+		l.resumed(l.holdUntil)
+	}
+}

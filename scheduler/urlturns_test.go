@@ -1,0 +1,224 @@
+package scheduler
+
+import (
+	"testing"
+	"time"
+)
+
+// inBothForms plays a scene with targets like /orders?id=4711, and with targets like /orders/4711.
+func inBothForms(t *testing.T, scene func(t *testing.T)) {
+	t.Run("id in the query", scene)
+	t.Run("id in the path", withIDs(scene))
+}
+
+// withIDs gives each delivery of a scene its own URL.
+func withIDs(scene func(t *testing.T)) func(t *testing.T) {
+	return func(t *testing.T) {
+		lanesHaveIDs = true
+		defer func() { lanesHaveIDs = false }()
+		scene(t)
+	}
+}
+
+// These scenes hold for both forms. The others need a breaker, a pace after 5xx or a slow start, which only
+// a URL with several deliveries can have.
+func TestScenesWithAnIDInThePath(t *testing.T) {
+	for name, scene := range map[string]func(*testing.T){
+		"random failures":   TestQuietURLIsNotPacedForManyRandomFailures,
+		"expiry of a pace":  TestPaceExpiresAMinuteAfterTheRefusals,
+		"slow receiver":     TestSlowReceiverThatScalesReachesFullSpeed,
+		"fast receiver":     TestFastReceiverQuicklyReachesLaneLimit,
+		"hanging attempts":  TestHungPathDoesNotHoldUpTheRest,
+		"stalls":            TestPaceRecoversFromStalls,
+		"burst at a limit":  TestBurstGetsMostOfALimitWithRetryAfter,
+		"bad deliveries":    TestFewGoodDeliveriesAmongManyBadOnesAreNotDelayed,
+		"rate":              TestSetRateIsNotExceeded,
+		"quota":             TestQuotaIsUsedInABurstOnceInEachPeriod,
+		"slow jobs":         TestSlowSuccessesAreNotThrottled,
+		"outages, restarts": TestWorlds,
+		"wrong clocks":      TestWorldsWithWrongClocks,
+	} {
+		t.Run(name, withIDs(scene))
+	}
+}
+
+// sendTo adds a delivery to one URL, whatever the form of the others.
+func (u *ordinaryURL) sendTo(url uint64, c Class, wait Time) *simDelivery {
+	defer func(url uint64, hasIDs bool) { u.url, u.hasIDs = url, hasIDs }(u.url, u.hasIDs)
+	u.url, u.hasIDs = url, false
+	return u.send(u.simLane, c, wait)
+}
+
+func TestOldestFirstAttemptIsNextBehindALimit(t *testing.T) {
+	rate := LaneLimits{Rate: 10}
+	for name, c := range map[string]struct {
+		limits LaneLimits
+		then   func(*ordinaryURL)
+	}{
+		"rate":        {limits: rate},
+		"quota":       {limits: LaneLimits{Quota: Quota{Starts: 10, Seconds: 60}}},
+		"parallelism": {limits: LaneLimits{Parallelism: 2}},
+		"pause":       {LaneLimits{Paused: true}, func(u *ordinaryURL) { u.limit(u.simLane, rate) }},
+		"restart": {rate, func(u *ordinaryURL) {
+			u.run(0.2)
+			u.restart()
+		}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inBothForms(t, func(t *testing.T) {
+				u := newOrdinaryURL(t, 1, steady(workTime))
+				u.limit(u.simLane, c.limits)
+				var last ID
+				u.onStart = func(_ *simLane, d *simDelivery) {
+					if d.id.compare(last) < 0 {
+						t.Fatalf("%x started after %x", d.id, last)
+					}
+					last = d.id
+				}
+				for range 15 {
+					u.burst(10)
+					u.run(0.01)
+				}
+				if c.then != nil {
+					c.then(u)
+				}
+				u.drain()
+			})
+		})
+	}
+}
+
+// After a start, the newest deliveries are in memory before any page has brought the older ones.
+func TestBacklogOnDiskGoesBeforeNewerDeliveriesInMemory(t *testing.T) {
+	s := New(Options{})
+	s.Restore(home, Position{}, clock)
+	s.Add(home, Item{ID: num(2), Due: clock, Attempt: 1, URL: 2}, 1, clock)
+	req, _ := s.NextPage()
+	s.AddPage(req, Page{Items: []Item{{ID: num(1), Due: clock - 1000, Attempt: 1, URL: 1}}}, clock)
+	if d, _ := s.Next(clock); d.Item.ID != num(1) {
+		t.Errorf("started %+v", d)
+	}
+}
+
+// A backlog of a minute stays, because deliveries arrive at the configured rate.
+func TestStandingBacklogOvertakesNoDeliveryWithoutEnd(t *testing.T) {
+	for name, r := range map[string]receiver{
+		"healthy":                  steady(workTime),
+		"some refused connections": sometimes(0.005, unreachable, steady(workTime)),
+		"some 500":                 sometimes(0.005, refuses(Erred, 0), steady(workTime)),
+	} {
+		t.Run(name, func(t *testing.T) {
+			inBothForms(t, func(t *testing.T) {
+				u := newOrdinaryURL(t, 1, r)
+				u.limit(u.simLane, LaneLimits{Rate: 2})
+				var longest int64
+				u.onStart = func(_ *simLane, d *simDelivery) { longest = max(longest, u.at-d.added) }
+				u.burst(120)
+				u.arrivals(u.simLane, 2, true, seconds(3600))
+				u.run(3600)
+				u.drain()
+				t.Logf("the longest wait was %d s", longest/1e6)
+				if longest > seconds(120) {
+					t.Error("that is over two minutes")
+				}
+			})
+		})
+	}
+}
+
+func TestNewestURLGoesFirstOnlyWhileTheOldestHang(t *testing.T) {
+	for name, c := range map[string]struct {
+		backlog   receiver
+		overtakes bool
+	}{
+		"timeouts":       {timesOut, true},
+		"slow successes": {steady(5 * time.Second), false},
+	} {
+		u := newOrdinaryURL(t, 1, picky(c.backlog, steady(workTime)))
+		u.hasIDs = true
+		for range 5000 {
+			u.send(u.simLane, Fresh, 0).bad = true
+		}
+		u.run(15)
+		newest := u.send(u.simLane, Fresh, 0)
+		u.run(maxGoodWait.Seconds())
+		if hasArrived := u.live[newest.id] == nil; hasArrived != c.overtakes {
+			t.Errorf("%s: the newest delivery has arrived: %t", name, hasArrived)
+		}
+	}
+}
+
+// Each order has two events, so URLs keep joining the fast band at its virtual time.
+func TestBusyURLIsNotOvertakenWithoutEndByNewOnes(t *testing.T) {
+	u := newOrdinaryURL(t, 1, steady(workTime))
+	u.limit(u.simLane, LaneLimits{Rate: 10})
+	var last *simDelivery
+	for order := range uint64(3000) {
+		u.sendTo(2+order, Fresh, 0)
+		u.sendTo(2+order, Fresh, 0)
+		if order >= 100 && order < 105 {
+			last = u.sendTo(1, Fresh, 0)
+		}
+		if order > 50 {
+			u.run(0.2)
+		}
+	}
+	if u.live[last.id] != nil {
+		t.Error("the fifth delivery to one URL has waited ten minutes behind a backlog of ten seconds")
+	}
+}
+
+func TestNewSendDoesNotWaitBehindAReplayOrRetries(t *testing.T) {
+	const backlog = 2000
+	for name, prepare := range map[string]func(*ordinaryURL){
+		"replay": func(u *ordinaryURL) {
+			for range backlog {
+				u.send(u.simLane, Replay, 0)
+			}
+		},
+		"retries": func(u *ordinaryURL) {
+			u.receiver = refuses(Rejected, 0) // the simulation retries it, and no breaker opens
+			u.burst(backlog)
+			u.run(0.5)
+			u.receiver = steady(workTime)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inBothForms(t, func(t *testing.T) {
+				u := newOrdinaryURL(t, 1, steady(workTime))
+				prepare(u)
+				u.limit(u.simLane, LaneLimits{Rate: 10})
+				u.run(5)
+				for n := range 20 {
+					other := u.sendTo(1, Fresh, 0)
+					// The simulation's sends are all on disk, where a backlog of their own URL would hide them.
+					own := u.sendTo(firstOwnURL-1-uint64(n), Fresh, 0)
+					u.run(1)
+					if u.live[own.id] != nil || u.live[other.id] != nil {
+						t.Fatalf("send %d still waits after a second, with %d others", n, len(u.live))
+					}
+				}
+				if left := len(u.live); left < backlog/2 || left > backlog-150 {
+					t.Errorf("%d of %d are left", left, backlog)
+				}
+			})
+		})
+	}
+}
+
+func TestReplayToOneURLDoesNotSlowTheFirstAttemptsOfMany(t *testing.T) {
+	u := newOrdinaryURL(t, 1, steady(workTime))
+	u.limit(u.simLane, LaneLimits{Rate: 10})
+	for range 2000 {
+		u.sendTo(1, Replay, 0)
+	}
+	u.onStart = func(_ *simLane, d *simDelivery) {
+		if wait := time.Duration(u.at-d.added) * time.Microsecond; d.item.Class == Fresh && wait > 5*time.Second {
+			t.Fatalf("a first attempt waited %v", wait)
+		}
+	}
+	for n := range uint64(2000) {
+		u.sendTo(2+n%20, Fresh, 0)
+		u.run(1.0 / 9)
+	}
+}
