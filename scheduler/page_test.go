@@ -85,3 +85,41 @@ func TestItemLeftOnDiskDuringASharedPageIsFound(t *testing.T) {
 		}
 	}
 }
+
+// A URL's own page may be older than the shared page, and lack the items that this brings.
+func TestSharedPageLeavesNothingToAURLWhosePageIsOut(t *testing.T) {
+	s := New(Options{HeadItems: minHeadItems})
+	var items []Item
+	for n := range 3 * minHeadItems {
+		items = append(items, Item{ID: num(n), Due: clock, Attempt: 1, URL: 1})
+	}
+	canceled, found := items[:2*minHeadItems], items[2*minHeadItems:]
+	for _, it := range canceled {
+		s.Add(home, it, 0, clock)
+	}
+	for _, it := range canceled {
+		s.Cancel(home, it.ID)
+	}
+	own, _ := s.NextPage()
+	s.Restore(home, found[0].Position(), clock)
+	shared, _ := s.NextPage()
+	s.AddPage(shared, Page{Items: found}, clock)
+	s.AddPage(own, Page{}, clock)
+	if got := s.Stats().Items; got != len(found) {
+		t.Errorf("%d of %d items are kept", got, len(found))
+	}
+}
+
+// If the clock steps back during a read, the shared cursor seems to have passed the present.
+func TestSharedCursorIsNotRewoundWhileItsPageIsOut(t *testing.T) {
+	s := New(Options{})
+	s.Restore(home, Position{Due: clock}, clock)
+	shared, _ := s.NextPage()
+	skipped := Position{Due: clock - 5000}
+	s.lanes.at(s.byKey[laneID{home, false}]).leaveOut(skipped)
+	s.Probe(home, clock-1000)
+	s.AddPage(shared, Page{}, clock-1000)
+	if next, _ := s.NextPage(); next.From != skipped {
+		t.Errorf("the next page begins at %+v, want %+v", next.From, skipped)
+	}
+}

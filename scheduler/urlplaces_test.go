@@ -111,7 +111,7 @@ func TestIdleLaneKeepsItsWait(t *testing.T) {
 	}{
 		"rate of the lane":        {lane: slow, result: Ended{Verdict: Healthy}},
 		"rate of the URL":         {url: slow, result: Ended{Verdict: Healthy}},
-		"Retry-After of the URL":  {result: Ended{Verdict: Throttled, RetryAfter: wait}},
+		"Retry-After of the URL":  {result: Ended{Verdict: Healthy, RetryAfter: wait}}, // a failure alone would keep the lane,
 		"Retry-After of the lane": {result: Ended{Verdict: Healthy, RetryAfter: wait, Unreachable: true}},
 	} {
 		s := New(Options{})
