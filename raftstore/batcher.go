@@ -23,7 +23,7 @@ type batcher struct {
 	refused    func(cookies []any)           // engine.Machine's
 	proposer   uint64
 	entryBytes int // approximate maximum size of an entry
-	inFlight   int // maximum number of flights
+	inFlight   int // maximum number of flights; see hasSpaceLocked
 
 	mu      sync.Mutex                         // guards the fields below
 	queue   groupcommit.Queue[engine.Proposal] // its bound includes the commands of flights
@@ -42,6 +42,7 @@ type flight struct {
 	cookies []any
 	bytes   int64
 	began   time.Time
+	isSplit bool // it has, or ends before, a command that needs an entry of its own
 }
 
 // Defaults for Config. The leader's disk writes one entry while the followers write another. More
@@ -55,6 +56,9 @@ const (
 const (
 	// maxDeferral is how long a command without a waiter may wait to share an entry.
 	maxDeferral = 5 * time.Millisecond
+
+	// maxFlights bounds all flights, including the split ones.
+	maxFlights = 64
 
 	// proposalBytes is the overhead that each command counts against the queue's bound.
 	proposalBytes = 64
@@ -225,6 +229,8 @@ func (b *batcher) nextEntry() (number uint64, data []byte, ok bool) {
 	for _, p := range b.queue.Items()[:n] {
 		data = command.AppendToBatch(data, p.Cmd)
 	}
+	items := b.queue.Items()
+	f.isSplit = command.Alone(items[0].Cmd) || n < len(items) && command.Alone(items[n].Cmd)
 	f.cookies, f.bytes = b.removeLocked(n)
 	b.flights[b.number] = f
 	return b.number, data, true
@@ -232,13 +238,35 @@ func (b *batcher) nextEntry() (number uint64, data []byte, ok bool) {
 
 // mayProposeLocked reports whether raft should get another entry now.
 func (b *batcher) mayProposeLocked() bool {
-	if len(b.flights) >= b.inFlight {
+	if !b.hasSpaceLocked() {
 		return false
 	}
 	if b.closing { // overrides both hold and the delay of deferred commands
 		return b.queue.Len() > 0
 	}
 	return b.queue.Ready() && !b.held
+}
+
+// hasSpaceLocked reports whether the flights allow another.
+//
+// Split entries count only with their bytes. Otherwise each cancellation would take a whole commit, and
+// sends would queue behind them, whereas raft syncs the entries that it has together. A limit other than
+// the default is the operator's, and counts every entry.
+func (b *batcher) hasSpaceLocked() bool {
+	if len(b.flights) < b.inFlight {
+		return true
+	}
+	if b.inFlight != DefaultEntriesInFlight || len(b.flights) >= maxFlights {
+		return false
+	}
+	whole, bytes := 0, int64(0)
+	for _, f := range b.flights {
+		bytes += f.bytes
+		if !f.isSplit {
+			whole++
+		}
+	}
+	return whole < b.inFlight && bytes < int64(b.inFlight*b.entryBytes)
 }
 
 // measureEntryLocked returns how many commands go into the next entry, and a bound on their encoded

@@ -442,3 +442,37 @@ func (a *instantPipeline) AppendEntries(r *raft.AppendEntriesRequest, resp *raft
 
 func (a *instantPipeline) Consumer() <-chan raft.AppendFuture { return a.done }
 func (a *instantPipeline) Close() error                       { return nil }
+
+func TestBatcherLetsCancellationsShareACommitWithinBounds(t *testing.T) {
+	const entryBytes = 16 << 10
+	for name, c := range map[string]struct {
+		limit, commandBytes int
+		between             command.Kind // follows each send
+		want                int
+	}{
+		"cancellations":  {DefaultEntriesInFlight, 10, command.KindControl, maxFlights},
+		"large changes":  {DefaultEntriesInFlight, entryBytes / 2, command.KindControl, 4},
+		"only sends":     {DefaultEntriesInFlight, entryBytes / 2, command.KindAccept, DefaultEntriesInFlight},
+		"a lower limit":  {1, 10, command.KindControl, 1},
+		"a higher limit": {3, 10, command.KindControl, 3},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			b, r := newTestBatcher(entryBytes, 4<<20)
+			synctest.Wait()
+			b.inFlight = c.limit
+			b.begin(3)
+			text := string(make([]byte, c.commandBytes))
+			must(t, b.append(3, slices.Repeat(slices.Concat(proposals(command.KindAccept, text), proposals(c.between, text)), 50)))
+			synctest.Wait()
+			if got := r.proposed(); got != c.want {
+				t.Errorf("%s: %d entries are in flight, want %d", name, got, c.want)
+			}
+			for i := 0; i < r.proposed(); i++ {
+				r.apply(t, b, i, 1)
+				synctest.Wait()
+			}
+			b.close(time.Second)
+			b.wait()
+		})
+	}
+}

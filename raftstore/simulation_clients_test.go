@@ -124,8 +124,10 @@ func (c *client) run() {
 			c.read()
 		case n < 86:
 			c.list()
-		case n < 90:
+		case n < 89:
 			c.cancel()
+		case n < 90:
+			c.cancelConcurrently()
 		case n < 92:
 			c.replay()
 		default:
@@ -345,11 +347,14 @@ func callExclusive[T any](c *client, do func(context.Context, *engine.Engine) (T
 
 func (c *client) cancel() {
 	s, was, ok := c.w.ledger.pick(c.chance)
-	if !ok || was.replayed {
+	l := c.process()
+	if !ok || was.replayed || l == nil || l.leads.Load() == 0 {
 		return
 	}
 	c.w.ledger.change(s, func() { s.cancelRequested = true })
-	d, _, err := callExclusive(c, func(ctx context.Context, e *engine.Engine) (engine.Delivery, error) {
+	d, err := callNode(l, func(e *engine.Engine) (engine.Delivery, error) {
+		ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
+		defer cancel()
 		return e.Cancel(ctx, was.account, was.id)
 	})
 	if err == nil {
@@ -358,6 +363,17 @@ func (c *client) cancel() {
 		}
 		c.w.ledger.change(s, func() { s.canceled = !s.replayed })
 	}
+}
+
+// cancelConcurrently puts more entries in flight than the usual limit, with sends between them.
+func (c *client) cancelConcurrently() {
+	var workers sync.WaitGroup
+	for range 12 {
+		worker := *c
+		workers.Go(worker.cancel)
+	}
+	c.send(true)
+	workers.Wait()
 }
 
 func (c *client) replay() {

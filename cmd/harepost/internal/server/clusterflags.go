@@ -27,7 +27,7 @@ type clusterFlags struct {
 	ClusterCA        string        `name:"cluster-ca" nodes:"own" placeholder:"FILE" type:"path" help:"PEM file with the CA that signs the nodes' certificates. The CA must sign nothing else."`
 	ElectionTimeout  time.Duration `name:"election-timeout" nodes:"same" default:"1s" help:"Time without contact from the leader before an election starts. Use the same value on all nodes."`
 	EntryBytes       int           `name:"cluster-entry-bytes" nodes:"own" default:"524288" help:"Target size of a replicated entry, 4096 to 4194304. Each entry costs one disk sync on every node."`
-	EntriesInFlight  int           `name:"cluster-entries-in-flight" nodes:"own" default:"2" help:"Maximum entries being replicated concurrently, 1 to 64. Further writes are batched into the next entry."`
+	EntriesInFlight  int           `name:"cluster-entries-in-flight" nodes:"own" default:"2" help:"Maximum entries being replicated concurrently, 1 to 64. Further writes are batched into the next entry. With the default, cancellations and changes may use up to 64."`
 }
 
 // clustered reports whether the server is a node of a cluster.
