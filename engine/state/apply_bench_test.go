@@ -1,6 +1,7 @@
 package state
 
 import (
+	"cmp"
 	"encoding/binary"
 	"fmt"
 	"math/rand/v2"
@@ -22,6 +23,8 @@ type traffic struct {
 	made  uint64
 	noise []byte
 	keyed bool // the accepts have idempotency keys, see hashOf
+
+	bodyBytes int // 0: 300
 }
 
 // hashOf returns the idempotency hash of the nth delivery.
@@ -58,7 +61,7 @@ func (f *traffic) apply(t testing.TB, entries []Entry) {
 func (f *traffic) accepts(t testing.TB, n int, stored bool) []Entry {
 	entries := make([]Entry, n)
 	rec := delivery.Record{
-		Account: 1, Method: "POST", BodyBytes: 300,
+		Account: 1, Method: "POST", BodyBytes: cmp.Or(f.bodyBytes, 300),
 		Target:  delivery.Target{URL: "https://a.example/hook", Scheme: "https", Host: "a.example", Port: 443, URI: "/hook"},
 		Headers: []delivery.Header{{Name: "Content-Type", Value: "application/json"}},
 		Policy:  delivery.Policy{MaxAttempts: 5, Timeout: 10 * time.Second},
@@ -66,7 +69,7 @@ func (f *traffic) accepts(t testing.TB, n int, stored bool) []Entry {
 	for i := range entries {
 		rec.ID = delivery.MakeID(delivery.Sequence(epoch)+f.made, 7)
 		rec.NotBefore = rec.ID.UnixMilli()
-		body := make([]byte, 300)
+		body := make([]byte, rec.BodyBytes)
 		copy(body, f.noise[f.made*149%(1<<20-150):][:150])
 		rec.BodyCRC = delivery.BodyCRC(body)
 		cmd := command.AppendAccept(nil, &command.Accept{
