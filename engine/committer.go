@@ -2,9 +2,10 @@ package engine
 
 import (
 	"fmt"
+	"runtime"
 	"slices"
-	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/internal/core"
@@ -18,11 +19,12 @@ import (
 type committer struct {
 	engine *Engine
 
-	tasks   chan task    // to the applier
-	spare   chan *commit // back from the applier, for reuse
-	applier sync.WaitGroup
+	tasks   chan task     // to the applier; nil ends it
+	spare   chan *commit  // back from the applier, for reuse
+	stopped chan struct{} // closed when the applier has ended
 
-	lastSeen uint64 // highest index that the log has delivered; owned by the applier
+	lastSeen uint64       // highest index that the log has delivered; owned by the applier
+	backlog  backlogSteps // owned by the applier
 
 	flushing     atomic.Bool  // boundLog has requested a flush
 	flushAtBytes atomic.Int64 // minimum size of the log for the next request
@@ -36,6 +38,7 @@ var errLost = fmt.Errorf("%w: this node is no longer the leader; retry, with an 
 
 func (c *committer) init(e *Engine) {
 	c.engine = e
+	c.stopped = make(chan struct{})
 	c.tasks = make(chan task, commitsAhead)
 	c.spare = make(chan *commit, commitsAhead+2) // also one being filled and one being applied
 	for range cap(c.spare) {
@@ -44,12 +47,12 @@ func (c *committer) init(e *Engine) {
 }
 
 // start starts the applier.
-func (c *committer) start() { c.applier.Go(c.runApplier) }
+func (c *committer) start() { go c.runApplier() }
 
 // close returns when the applier has run all queued tasks. The log must be closed first.
 func (c *committer) close() {
-	close(c.tasks)
-	c.applier.Wait()
+	c.tasks <- nil
+	<-c.stopped
 }
 
 // enqueue passes durable commands to the applier. It blocks while the applier is commitsAhead
@@ -70,11 +73,19 @@ func (c *committer) drop(cookies []any, err error) {
 }
 
 // between runs fn on the applier, after all queued commits, and returns its error. If the engine
-// has failed, it returns ErrUnknown without calling fn.
+// has failed, it returns ErrUnknown without calling fn, and after close ErrClosed.
 func (c *committer) between(fn func() error) error {
 	call := applierCall{fn, make(chan error, 1)}
-	c.tasks <- call
-	return <-call.done
+	select {
+	case c.tasks <- call:
+	case <-c.stopped:
+	}
+	select {
+	case err := <-call.done:
+		return err
+	case <-c.stopped:
+		return ErrClosed
+	}
 }
 
 // A task is work for the applier: a *commit or an applierCall.
@@ -83,8 +94,22 @@ type task interface{ run(*committer) }
 // runApplier runs tasks in order. After a failure it keeps receiving them, so that the log is not
 // blocked, but they leave the state alone.
 func (c *committer) runApplier() {
-	for t := range c.tasks {
-		t.run(c)
+	defer close(c.stopped)
+	tick := time.Tick(time.Second)
+	for {
+		select {
+		case t := <-c.tasks:
+			if t == nil {
+				return
+			}
+			t.run(c)
+		case <-tick:
+			c.findBacklog()
+		}
+		// A backlog gets one step after each task, and more while no task waits.
+		for c.stepBacklog() && len(c.tasks) == 0 {
+			runtime.Gosched()
+		}
 	}
 }
 

@@ -102,7 +102,7 @@ type Machine interface {
 	// Settle waits until all commits are applied, writes the in-memory deliveries to the state,
 	// and returns the applied index. After the next Flush, the state needs no entry up to that
 	// index. Settle fails while the state is ahead of the log, as after Restore, and may be
-	// retried.
+	// retried. Further commits are applied while it writes.
 	Settle() (applied uint64, err error)
 
 	// GiveUp skips the entries that the state needs but the log has not provided, so that Settle

@@ -12,6 +12,8 @@ import (
 
 // Snapshot takes a snapshot, which allows the log to be truncated, and returns its index.
 func (n *Node) Snapshot() (index uint64, err error) {
+	// raft applies nothing while fsm.Snapshot settles, so most of that work is done first. An error recurs there.
+	_, _ = n.opts.Machine.Settle()
 	n.fitTrailing()
 	if err := n.raft.Snapshot().Error(); err != nil && !errors.Is(err, raft.ErrNothingNewToSnapshot) {
 		return 0, fmt.Errorf("raftstore: snapshot: %w", err)

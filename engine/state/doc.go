@@ -19,7 +19,8 @@
 // So an accepted delivery is at first only in the log and in memory (see [InMemory]), and is written
 // to Pebble when its first attempt ends. It enters the disk queue of its lane only if that attempt
 // fails, or if it is evicted from memory. Eviction enforces limits on the number of in-memory
-// deliveries, on their bytes, and on how far back in the log the oldest one is.
+// deliveries, on their bytes, and on how far back in the log the oldest one is. The engine also
+// evicts a backlog, through SettleStep.
 //
 // The in-memory deliveries can be rebuilt from the log. Every batch stores Applied, the last applied
 // index, and Low, the index of the oldest in-memory delivery. Eviction is strictly in log order, and

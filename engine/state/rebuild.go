@@ -94,16 +94,3 @@ func (s *State) GiveUp() error {
 	ap.pending.Store(pending)
 	return nil
 }
-
-// Settle writes all in-memory deliveries to the disk queue, so that no entry up to Applied is
-// needed to rebuild them. Only the applier may call it.
-func (s *State) Settle() error {
-	ap := &s.applier
-	b := ap.beginBatch()
-	defer b.Close()
-	b.storeThrough = ap.applied
-	if err := ap.commit(b); err != nil {
-		return fmt.Errorf("state: settle at %d: %w", ap.applied, err)
-	}
-	return nil
-}

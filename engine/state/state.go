@@ -49,8 +49,7 @@ type Options struct {
 
 	// Limits on in-memory deliveries; see the package comment. Defaults: 65,536 deliveries, 32 MiB
 	// of records and bodies, 128 MiB of log. A delivery takes about 700 bytes for a 300-byte payload,
-	// including the scheduler's share. Only the deliveries of the last five seconds may exceed the
-	// default count.
+	// including the scheduler's share.
 	YoungDeliveries int
 	YoungBytes      int64
 	YoungLogBytes   int64
@@ -67,14 +66,12 @@ type Options struct {
 	Logger *slog.Logger // default slog.Default()
 }
 
-const defaultYoungDeliveries = 1 << 16
-
 func (o *Options) withDefaults() {
 	o.CacheBytes = cmp.Or(o.CacheBytes, 64<<20)
 	o.MemTableBytes = cmp.Or(o.MemTableBytes, 32<<20)
 	o.BaseLevelBytes = cmp.Or(o.BaseLevelBytes, 64<<20)
 	o.DuplicateFilterBytes = cmp.Or(o.DuplicateFilterBytes, 256<<20)
-	o.YoungDeliveries = cmp.Or(o.YoungDeliveries, defaultYoungDeliveries)
+	o.YoungDeliveries = cmp.Or(o.YoungDeliveries, 1<<16)
 	o.YoungBytes = cmp.Or(o.YoungBytes, 32<<20)
 	o.YoungLogBytes = cmp.Or(o.YoungLogBytes, 128<<20)
 	if o.Failed == nil {

@@ -530,18 +530,3 @@ func TestDeliveriesOfOneIndexAreEvictedTogether(t *testing.T) {
 		t.Errorf("%d in memory after the restart, %d before", got, want)
 	}
 }
-
-func TestOnlyRecentDeliveriesUseTheMemoryBeyondTheDefault(t *testing.T) {
-	f := newTraffic(t)
-	f.state.opts.YoungDeliveries, f.state.opts.YoungBytes = 4*defaultYoungDeliveries, 128<<20
-	f.apply(t, f.accepts(t, defaultYoungDeliveries+3000, false))
-	acceptAfter := func(wait time.Duration, wantBeyond int) {
-		t.Helper()
-		f.made = delivery.Sequence(epoch.Add(wait)) - delivery.Sequence(epoch)
-		f.apply(t, f.accepts(t, 1, false))
-		must.Equal(t, "the deliveries beyond the default", f.state.InMemory()-defaultYoungDeliveries, wantBeyond)
-	}
-	acceptAfter(4*time.Second, 3001)
-	acceptAfter(6*time.Second, 3002-2048)
-	acceptAfter(7*time.Second, 0)
-}

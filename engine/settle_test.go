@@ -1,0 +1,113 @@
+package engine
+
+import (
+	"errors"
+	"net/http"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/harepost/harepost/test/must"
+)
+
+// A stalledImport sends batches to an engine that makes no attempts, as if its receiver were very slow.
+type stalledImport struct {
+	t    *testing.T
+	e    *Engine
+	a    AccountID
+	send *Send
+}
+
+func withStalledImport(t *testing.T, test func(*testing.T, stalledImport)) {
+	target := receiver(t, func(http.ResponseWriter, *http.Request) {})
+	simulate(t, func(t *testing.T) {
+		o := testOptions(t, vfs.NewMem())
+		o.State.MemTableBytes = 32 << 20
+		e := openEngine(t, o)
+		must.NoError(t, e.Quiesce(t.Context()))
+		test(t, stalledImport{t, e, newAccount(t, e), sendTo(target, "x")})
+	})
+}
+
+// batch accepts n sends, and returns the last.
+func (i stalledImport) batch(n int) DeliveryID {
+	results := make([]SendResult, n)
+	i.e.SendBatch(i.t.Context(), i.a, slices.Repeat([]*Send{i.send}, n), results)
+	must.NoError(i.t, results[n-1].Err)
+	return results[n-1].Receipt.ID
+}
+
+func TestCancellationAfterAMinuteOfBatchesWritesOnlyTheLastSeconds(t *testing.T) {
+	withStalledImport(t, func(t *testing.T, i stalledImport) {
+		const perSecond = 500
+		var last DeliveryID
+		for range 60 {
+			letPass(time.Second)
+			last = i.batch(perSecond)
+		}
+		before := i.e.state().InMemory()
+		_, err := i.e.Cancel(t.Context(), i.a, last)
+		must.NoError(t, err)
+		if written := before - i.e.state().InMemory(); written == 0 || written > (backlogSeconds+1)*perSecond+2048 {
+			t.Errorf("the cancellation wrote %d deliveries", written)
+		}
+		must.Equal(t, "pending deliveries", i.e.state().Pending(), 60*perSecond-1)
+	})
+}
+
+func TestOnlyALargeBacklogLeavesTheMemoryOfAnIdleServer(t *testing.T) {
+	withStalledImport(t, func(t *testing.T, i stalledImport) {
+		i.batch(100)
+		letPass(10 * time.Second)
+		i.batch(3000)
+		letPass(2 * time.Second)
+		must.Equal(t, "a few old and many recent deliveries in memory", i.e.state().InMemory(), 3100)
+		letPass(3 * time.Second)
+		must.Equal(t, "deliveries of a backlog in memory", i.e.state().InMemory(), 0)
+	})
+}
+
+func TestBacklogStaysInMemoryOnAFullDisk(t *testing.T) {
+	withStalledImport(t, func(t *testing.T, i stalledImport) {
+		i.batch(3000)
+		c := &i.e.commits
+		must.NoError(t, c.between(func() error {
+			i.e.space.MarkShort() // until the next check of the disk
+			c.backlog.through = i.e.state().Applied()
+			c.stepBacklog()
+			return nil
+		}))
+		must.Equal(t, "deliveries in memory on a full disk", i.e.state().InMemory(), 3000)
+		letPass(5 * time.Second)
+		must.Equal(t, "deliveries in memory once it has space", i.e.state().InMemory(), 0)
+	})
+}
+
+// A backup and a snapshot begin with Settle.
+func TestSettleLetsOtherWorkRunAfterEachSmallBatch(t *testing.T) {
+	withStalledImport(t, func(t *testing.T, i stalledImport) {
+		i.batch(3000)
+		c, resume, settled := &i.e.commits, make(chan struct{}), make(chan error, 1)
+		c.tasks <- applierCall{func() error { <-resume; return nil }, make(chan error, 1)}
+		go func() {
+			_, err := machine{i.e}.Settle()
+			settled <- err
+		}()
+		letPass(time.Millisecond) // Settle is next
+		written := 0
+		c.tasks <- applierCall{func() error { written = 3000 - i.e.state().InMemory(); return nil }, make(chan error, 1)}
+		close(resume)
+		must.NoError(t, <-settled)
+		must.Equal(t, "deliveries in memory", i.e.state().InMemory(), 0)
+
+		must.NoError(t, i.e.Close())
+		if written == 0 || written > 256 {
+			t.Errorf("the next task ran after %d deliveries were written", written)
+		}
+		if _, err := (machine{i.e}).Settle(); !errors.Is(err, ErrClosed) {
+			t.Errorf("Settle after Close: %v", err)
+		}
+	})
+}
