@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"log/slog"
 	"math"
+	"runtime"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/bloom"
@@ -30,6 +31,10 @@ type Options struct {
 // tableBytes returns the size of a table in the top level. It doubles with each level.
 func (o *Options) tableBytes() int64 { return max(o.BaseLevelBytes/32, 128<<10) }
 
+// maxCompactions returns how many compactions may run concurrently. Pebble starts the further ones only while
+// it is behind. Two would fall behind long before a large server's serial sections are full.
+func maxCompactions() int { return max(2, runtime.GOMAXPROCS(0)/2) }
+
 func (db *DB) pebbleOptions() *pebble.Options {
 	o := &pebble.Options{
 		FS:                          db.opts.FS,
@@ -44,7 +49,7 @@ func (db *DB) pebbleOptions() *pebble.Options {
 		L0CompactionThreshold:       8,
 		L0StopWritesThreshold:       1000, // if a damaged block stops compactions, writes continue for this many flushes
 		LBaseMaxBytes:               db.opts.BaseLevelBytes,
-		CompactionConcurrencyRange:  func() (lower, upper int) { return 1, 2 },
+		CompactionConcurrencyRange:  func() (lower, upper int) { return 1, maxCompactions() },
 		DisableAutomaticCompactions: db.opts.NoCompactions,
 		ErrorIfNotExists:            db.opts.MustExist,
 		Logger:                      pebbleLogger{db.opts.Logger, db.failAndBlock},
