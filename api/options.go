@@ -88,7 +88,7 @@ type Options struct {
 	// Cluster is this node's cluster and NodeID its id. Both are unset on a standalone server.
 	Cluster        Cluster
 	NodeID         string
-	LeaderPatience time.Duration // how long a request waits for a leader, and one to an inbox up to five times as long; 2 s
+	LeaderPatience time.Duration // how long a request waits for a leader, and one to an inbox five times as long, up to 5 s; 2 s
 	LeaderWaiters  int           // requests waiting for a leader, beyond which they get 503; 1024
 	ProxyTimeout   time.Duration // time for the leader to respond to a forwarded request; 30 s
 	ReadyLag       uint64        // entries that a ready node may be behind; 1000

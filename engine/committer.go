@@ -252,10 +252,10 @@ func (c *committer) startAccepted(entries []state.Entry, cookies []core.Cookie) 
 }
 
 // finishesEarly reports whether the proposer may continue before the entry is written. A send with
-// an idempotency key waits until the key is in Pebble, where the next send looks it up. A
-// message, an ordered send and a schedule's run wait too, because their state is read from Pebble.
+// an idempotency key waits until the key is in Pebble, where the next send looks it up. A message,
+// a delayed or ordered send and a schedule's run wait too, because their state is read from Pebble.
 func finishesEarly(entry *state.Entry) bool {
-	if entry.Young == nil || entry.Young.Accept.Idempotent || entry.Young.Accept.Ordered {
+	if entry.Young == nil || entry.Young.Accept.Idempotent || entry.Young.Accept.Stored {
 		return false
 	}
 	attached, _ := command.ReadAttached(entry.Command) // writing the entry reports an error

@@ -72,6 +72,8 @@ func (c *committer) settleStep(through uint64, previous int64) (next int64, err 
 	}
 	if next, err = st.SettleStep(private.Key{}, through, previous); err != nil {
 		c.engine.core.Fail(fmt.Errorf("engine: %w", err))
+		return 0, err
 	}
-	return next, err
+	c.engine.dispatcher().Recorded(nil, nil, st.Low()) // or the views would count these deliveries twice
+	return next, nil
 }

@@ -66,6 +66,9 @@ func TestOnlyALargeBacklogLeavesTheMemoryOfAnIdleServer(t *testing.T) {
 		must.Equal(t, "a few old and many recent deliveries in memory", i.e.state().InMemory(), 3100)
 		letPass(3 * time.Second)
 		must.Equal(t, "deliveries of a backlog in memory", i.e.state().InMemory(), 0)
+		list, _, err := i.e.Destinations(t.Context(), i.a, DestinationQuery{Limit: 1})
+		must.NoError(t, err)
+		must.Equal(t, "pending at the destination", list[0].Pending, 3100)
 	})
 }
 

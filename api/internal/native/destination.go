@@ -252,7 +252,7 @@ type destinationJSON struct {
 	// How the destination groups deliveries
 	Kind string `json:"kind" schema:"enum: [host, flow, url]"`
 	// Waiting deliveries, including those behind an ordering key or in a named queue. A delivery in flight counts in in_flight, and also here
-	// if it was attempted before, was delayed, or has an ordering key.
+	// if it was attempted before, was delayed, was part of a backlog, or has an ordering key.
 	Pending int64 `json:"pending" schema:"minimum: 0"`
 	// Attempts in flight
 	InFlight int `json:"in_flight" schema:"minimum: 0"`
