@@ -11,6 +11,7 @@ type queueHeads struct {
 	inMemoryAccounts int      // accounts with in-memory items
 	inMemoryFast     int      // in-memory items of URLs in the fast band
 	stored           int      // waiting items in memory that are on disk
+	kept             int      // items in the state itemKept, which stored does not count
 	hand             urlRef   // the URL that trimNext trimmed last
 	scratch          []itemRef
 }
@@ -55,10 +56,13 @@ func (h *queueHeads) dequeue(u *url, i itemRef) {
 	if i == u.newest {
 		u.newest = 0
 	}
-	if n.state == itemStored {
+	switch n.state {
+	case itemStored:
 		h.items.unlink(&u.stored, i)
 		h.stored--
-	} else {
+	case itemKept:
+		h.kept--
+	default:
 		h.countInMemory(u, -1)
 		h.items.unlink(&h.inMemory, i)
 	}

@@ -81,7 +81,7 @@ func invariants(s *Scheduler) error {
 	if st.YoungSwift != inMemoryFast {
 		return fmt.Errorf("%d in-memory items of fast URLs, counted %d", inMemoryFast, st.YoungSwift)
 	}
-	got := []int{st.Items, st.Items - st.YoungItems, st.Busy + deferred, st.InFlight, st.PagesWanted, len(s.due.entries), st.DueLanes, len(s.byID), s.idleURLs, st.IdleLanes}
+	got := []int{st.Items, st.Items - st.YoungItems - s.heads.kept, st.Busy + deferred, st.InFlight, st.PagesWanted, len(s.due.entries), st.DueLanes, len(s.byID), s.idleURLs, st.IdleLanes}
 	want := []int{waiting, stored, busy, flights, wanted, inHeap, dueLanes, waiting + busy, idle, idleLanes}
 	if !slices.Equal(got, want) {
 		return fmt.Errorf("counts are %v, want %v", got, want)

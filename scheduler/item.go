@@ -4,12 +4,13 @@ package scheduler
 type itemRef uint32
 
 // itemState is the state of an item. A waiting item is in its URL's heap and in one list:
-// queueHeads.inMemory or its URL's stored list. A stored item of a tail is in no list.
+// queueHeads.inMemory or its URL's stored list. A kept item, and a stored item of a tail, is in no list.
 type itemState uint8
 
 const (
 	itemInMemory   itemState = 1 + iota // waits; not known to be on disk
 	itemStored                          // waits; on disk
+	itemKept                            // waits; on disk, but stays in memory, see staysAhead
 	itemInFlight                        // busy: its attempt has not ended
 	itemUnrecorded                      // busy: ended, the result is not recorded
 	itemDeferred                        // in no heap or list until its claim fits, see Scheduler.Defer
@@ -68,7 +69,7 @@ func (n *item) endAttempt() { n.state, n.left, n.right, n.flags = itemUnrecorded
 
 func (n *item) position() Position { return Position{Due: n.due, ID: n.id, Attempt: n.attempt} }
 
-func (n *item) waiting() bool { return n.state == itemInMemory || n.state == itemStored }
+func (n *item) waiting() bool { return n.state >= itemInMemory && n.state <= itemKept }
 
 func (n *item) isBusy() bool { return n.state == itemInFlight || n.state == itemUnrecorded }
 

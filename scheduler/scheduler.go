@@ -78,7 +78,7 @@ func (s *Scheduler) Add(k LaneKey, it Item, logIndex uint64, now Time) {
 		return
 	}
 	id, onDisk := laneID{k, it.Unpaced}, s.heads.onDisk(logIndex)
-	if onDisk && s.leaveFar(id, it.Position()) {
+	if onDisk && s.leaveFar(id, it.URL, it.Position()) {
 		return
 	}
 	r, u := s.urlFor(id, it.URL)
@@ -518,7 +518,7 @@ func (s *Scheduler) Stats() Stats {
 		IdleLanes:   s.idleLanes,
 		ReadyLanes:  s.fair.startableURLs(),
 		DueLanes:    s.dueLanes,
-		Items:       s.heads.stored + int(s.heads.inMemory.count),
+		Items:       s.heads.stored + s.heads.kept + int(s.heads.inMemory.count),
 		YoungItems:  int(s.heads.inMemory.count),
 		YoungSwift:  s.heads.inMemoryFast,
 		Busy:        s.busy,

@@ -26,6 +26,9 @@ const (
 	// taken as found when minRecoveredURLs of them have succeeded after all.
 	minRefusedURLs   = 8
 	minRecoveredURLs = 3
+	// A URL with busySuccesses in the last minute, and without any 429, refutes that for busyInterval.
+	busySuccesses = 5
+	busyInterval  = healthWindow / busySuccesses
 
 	// A burst would spend an attempt of each delivery before the first retry can give that evidence. So
 	// after floodedURLs, the lane waits once for floodPause, and starts slowly.
@@ -48,6 +51,7 @@ type firstRefusals struct {
 	refused   uint8  // less the successes of other URLs
 	recovered uint8
 	hasPaused bool // for floodPause
+	isRefuted bool // a busy URL is not refused, so the limit concerns only some paths
 }
 
 func (f *firstRefusals) isFound() bool { return f.recovered == minRecoveredURLs }
@@ -61,25 +65,36 @@ func (f *firstRefusals) explain(u *url, retryAfter time.Duration) bool {
 // noteFirstResponses updates l.firstRefusals with a result that the URL has not counted yet.
 func (s *Scheduler) noteFirstResponses(u *url, l *lane, e Ended) {
 	f := &l.firstRefusals
-	if f.expiresAt <= s.now || f.expiresAt > s.now+refusalMemory { // or the clock was set back
-		if f.isFound() && !l.isMostlyThrottled() {
-			l.pacer = newPacer(s.opts.InitialConcurrency, s.now)
-		}
-		*f = firstRefusals{}
+	successes, _ := u.counts()
+	isExpired := f.expiresAt <= s.now || f.expiresAt > s.now+refusalMemory // or the clock was set back
+	if isExpired || f.isRefuted && e.Verdict == Throttled && successes > 0 {
+		s.forgetFirstRefusals(l)
 	}
+	isSuspected := f.isFound() || f.refused >= minRefusedURLs
 	switch {
 	case l.isUnpaced():
+	case e.Verdict == Healthy && successes >= busySuccesses && u.throttledAt == 0 && (isSuspected || f.isRefuted):
+		s.forgetFirstRefusals(l)
+		f.isRefuted, f.expiresAt = true, s.now+busyInterval
 	case e.Verdict == Throttled:
 		l.noteRefusal(u, e.RetryAfter, s.now)
 	case e.Verdict == Healthy && u.refusedFirst:
 		u.refusedFirst = false
-		if f.isFound() || f.refused >= minRefusedURLs {
+		if isSuspected {
 			f.recovered, f.expiresAt = min(f.recovered+1, minRecoveredURLs), s.now+refusalMemory
 			f.pause = max(f.pause, uint32(min(max(u.holdUntil-u.throttledAt, 0), healthWindow)))
 		}
 	case e.Verdict == Healthy && f.refused > 0:
 		f.refused--
 	}
+}
+
+// forgetFirstRefusals drops the evidence, and a pace that rests only on it.
+func (s *Scheduler) forgetFirstRefusals(l *lane) {
+	if l.firstRefusals.isFound() && !l.isMostlyThrottled() {
+		l.pacer = newPacer(s.opts.InitialConcurrency, s.now)
+	}
+	l.firstRefusals = firstRefusals{}
 }
 
 // noteRefusal is noteFirstResponses for a 429.
@@ -90,7 +105,7 @@ func (l *lane) noteRefusal(u *url, retryAfter time.Duration, now Time) {
 	if f.explain(u, retryAfter) {
 		f.expiresAt = min(f.expiresAt, now+Time(retryAfter.Milliseconds())+recoveryWait)
 	}
-	if !isFirst || f.isFound() {
+	if !isFirst || f.isFound() || f.isRefuted {
 		return
 	}
 	f.refused, f.expiresAt = min(f.refused+1, floodedURLs), now+refusalMemory

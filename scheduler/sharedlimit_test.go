@@ -97,6 +97,35 @@ func TestFoundLimitOfAHostDoesNotExplainEveryRefusal(t *testing.T) {
 	}
 }
 
+func TestBusyURLShowsWhetherALimitConcernsItsWholeHost(t *testing.T) {
+	for name, c := range map[string]struct {
+		receiver receiver
+		isOfHost bool
+	}{
+		"other paths, per second": {picky(tokenBucket(20, 20, time.Second), steady(workTime)), false},
+		"other paths, per minute": {picky(fixedWindow(100, time.Minute), steady(workTime)), false},
+		"the host":                {tokenBucket(20, 20, time.Second), true},
+	} {
+		u := newOrdinaryURL(t, 1, c.receiver)
+		u.url = 1
+		var longest int64
+		u.onStart = func(_ *simLane, d *simDelivery) {
+			if !d.bad {
+				longest = max(longest, u.at-d.added)
+			}
+		}
+		u.traffic(2, 1, 10)
+		for n := range uint64(1000) {
+			u.sendTo(2+n, Fresh, 0).bad = true
+		}
+		u.traffic(2, 1, 300)
+		u.drain()
+		if dead := 1000 + u.sent - u.healthy; c.isOfHost && dead > 0 || !c.isOfHost && longest > seconds(3) {
+			t.Errorf("a limit of %s: %d dead letters, and the busy URL waited %d ms", name, dead, longest/1000)
+		}
+	}
+}
+
 func TestFailuresOtherThan429NeverCountAgainstAnotherURL(t *testing.T) {
 	for _, v := range []Verdict{Erred, Overloaded, Faulty} {
 		u := newOrdinaryURL(t, 1, limited(20, workTime, v, time.Second))

@@ -199,7 +199,7 @@ type Options struct {
 	MemoryItems int
 
 	// URLs is how many URLs of a lane have their own state; the others share one. An
-	// application that puts an order's number into the path has far more. Half as many again
+	// application that puts an order's number into the path has far more. Up to twice as many
 	// may have it if most of their work is due much later. Default 10,000.
 	URLs int
 

@@ -88,6 +88,20 @@ func TestRemindersArePunctual(t *testing.T) {
 	}
 }
 
+func TestDelayedSendOfAPathInUseIsPunctualInACrowdedLane(t *testing.T) {
+	u := newLaneWithReminders(t, 2*lanePlaces, tomorrow, steady(workTime))
+	u.s.SetURLLimits(home.Account, 1, LaneLimits{Paused: true}, u.clock())
+	for range 20_000 {
+		u.sendTo(1, Fresh, 20_000)
+	}
+	u.sendTo(2, Fresh, 0)
+	u.sendTo(2, Fresh, 20_001)
+	u.run(20.1)
+	if u.healthy != 2 {
+		t.Error("it waits for the shared cursor to pass another path's backlog")
+	}
+}
+
 func TestHeldRetriesOfTheSharedQueueAreRarelyRead(t *testing.T) {
 	u := newLaneWithReminders(t, 1, tomorrow, refuses(Erred, 0))
 	for range 100 {

@@ -71,9 +71,10 @@ func (q *fairQueue) nextURL(l *lane, b band) urlRef {
 }
 
 // hangs reports whether attempts without a response hold half of a lane's limit. The oldest deliveries may be
-// the cause, so the newest go first, as from the tail of one URL.
+// the cause, so the newest go first, as from the tail of one URL. At a low parallelism, a few such attempts
+// would be no evidence.
 func (q *fairQueue) hangs(l *lane) bool {
-	return 2*l.overlong >= q.maxInFlight(l) && !l.slowWorks && !l.isUnpaced()
+	return 2*(l.overlong-l.long) >= max(q.maxInFlight(l), int32(q.opts.LaneConcurrency)) && !l.slowWorks && !l.isUnpaced()
 }
 
 // advance moves virtual time to the tag of the URL being served. If it is there already, it moves by one

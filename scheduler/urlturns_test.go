@@ -58,7 +58,12 @@ func TestOldestFirstAttemptIsNextBehindALimit(t *testing.T) {
 		"rate":        {limits: rate},
 		"quota":       {limits: LaneLimits{Quota: Quota{Starts: 10, Seconds: 60}}},
 		"parallelism": {limits: LaneLimits{Parallelism: 2}},
-		"pause":       {LaneLimits{Paused: true}, func(u *ordinaryURL) { u.limit(u.simLane, rate) }},
+		"parallelism, and some timeouts": {LaneLimits{Parallelism: 2}, func(u *ordinaryURL) {
+			if u.hasIDs { // a single URL would get a tail
+				u.attempts, u.receiver = 1, sometimes(0.05, timesOut, steady(workTime))
+			}
+		}},
+		"pause": {LaneLimits{Paused: true}, func(u *ordinaryURL) { u.limit(u.simLane, rate) }},
 		"restart": {rate, func(u *ordinaryURL) {
 			u.run(0.2)
 			u.restart()
@@ -203,6 +208,25 @@ func TestNewSendDoesNotWaitBehindAReplayOrRetries(t *testing.T) {
 				}
 			})
 		})
+	}
+}
+
+// The engine moves a backlog of new sends to disk after a few seconds.
+func TestNewSendsKeepTheirTurnsBesideAReplayOnceTheyAreStored(t *testing.T) {
+	for c, isKept := range map[Class]bool{Replay: true, Retry: true, Fresh: false} {
+		s := New(Options{MemoryItems: 100 * keptPart})
+		for n := range 1000 {
+			s.Add(home, Item{ID: num(n), Due: clock - 1, Attempt: 2, Class: c, URL: 1}, 0, clock)
+		}
+		before := s.Stats().Items
+		for n := range 150 {
+			s.Add(home, Item{ID: num(1000 + n), Due: clock, Attempt: 1, URL: 1}, 1, clock)
+		}
+		s.StoredBelow(2)
+		kept := s.Stats().Items - before
+		if d, _ := s.Next(clock); (d.Item.ID == num(1000)) != isKept || kept != 100*int(b2i(isKept)) || s.Stats().YoungItems > 0 {
+			t.Errorf("behind class %d: %d new sends are kept, and %+v is next", c, kept, d.Item)
+		}
 	}
 }
 
