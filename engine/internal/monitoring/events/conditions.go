@@ -141,14 +141,15 @@ func (r *Reporter) continuesFailure(c condition.Condition, now time.Time) bool {
 	return true
 }
 
-// hasReportedFailure reports whether the operator takes the destination of c to be failing.
-func (r *Reporter) hasReportedFailure(c condition.Condition) bool {
+// reportsFailure reports whether the operator takes the destination of c to be failing, or is about to be
+// notified of that. One attempt can begin both conditions, and the scan for late work may notice it first.
+func (r *Reporter) reportsFailure(c condition.Condition, now time.Time) bool {
 	c.Kind = condition.DestinationFailing
 	if id, ok := strings.CutPrefix(c.Subject.ID, lane.FlowPrefix); ok && c.Subject.App.ID != "" {
 		c.Kind, c.Subject.Type, c.Subject.ID = condition.EndpointFailing, condition.OfEndpoint, id
 	}
 	f := r.followed[c.ID()]
-	return f != nil && f.raised != nil
+	return f != nil && (f.raised != nil || !passed(2*watchInterval, f.lastSeen, now))
 }
 
 func (r *Reporter) notePresent(c *condition.Condition, now time.Time) {
@@ -190,7 +191,7 @@ func (r *Reporter) notePresent(c *condition.Condition, now time.Time) {
 			isNew = isNew && passed(settleTime, f.firstSeen, now)
 		}
 	case c.Kind == condition.DeliveriesOverdue:
-		isNew = isNew && passed(settleTime, f.firstSeen, now) && !r.hasReportedFailure(*c)
+		isNew = isNew && passed(settleTime, f.firstSeen, now) && !r.reportsFailure(*c, now)
 	default:
 		isNew = isNew && passed(settleTime, f.firstSeen, now) || !isNew && f.losses.needRepeat(c, now)
 	}
