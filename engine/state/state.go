@@ -39,8 +39,8 @@ type Options struct {
 	// CompactAfter, if not nil, delays compactions until it is closed, for five seconds at most.
 	CompactAfter <-chan struct{}
 
-	// BaseLevelBytes is the size of the level that flushed tables are compacted into.
-	// The sizes of files and of compactions follow it. Default: 64 MiB.
+	// BaseLevelBytes bounds the level that flushed tables are compacted into, which usually has a
+	// quarter of that size. The sizes of files and of compactions follow it. Default: 64 MiB.
 	BaseLevelBytes int64
 
 	// DuplicateFilterBytes bounds the memory of the filter that spares most lookups of idempotency

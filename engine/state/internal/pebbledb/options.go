@@ -31,6 +31,10 @@ type Options struct {
 // tableBytes returns the size of a table in the top level. It doubles with each level.
 func (o *Options) tableBytes() int64 { return max(o.BaseLevelBytes/32, 128<<10) }
 
+// topLevelBytes returns the size of the level below level 0. Under a lasting load that level fills with
+// the indexes' random keys, and nearly every flush rewrites it, so it must not be much larger than a flush.
+func (o *Options) topLevelBytes() int64 { return min(8*o.tableBytes(), o.BaseLevelBytes) }
+
 // maxCompactions returns how many compactions may run concurrently. Pebble starts the further ones only while
 // it is behind. Two would fall behind long before a large server's serial sections are full.
 func maxCompactions() int { return max(2, runtime.GOMAXPROCS(0)/2) }
@@ -48,7 +52,7 @@ func (db *DB) pebbleOptions() *pebble.Options {
 		MemTableStopWritesThreshold: 4,
 		L0CompactionThreshold:       8,
 		L0StopWritesThreshold:       1000, // if a damaged block stops compactions, writes continue for this many flushes
-		LBaseMaxBytes:               db.opts.BaseLevelBytes,
+		LBaseMaxBytes:               db.opts.topLevelBytes(),
 		CompactionConcurrencyRange:  func() (lower, upper int) { return 1, maxCompactions() },
 		DisableAutomaticCompactions: db.opts.NoCompactions,
 		ErrorIfNotExists:            db.opts.MustExist,
