@@ -2,7 +2,6 @@ package transport
 
 import (
 	"context"
-	"math/rand/v2"
 	"net"
 	"net/netip"
 	"slices"
@@ -27,7 +26,7 @@ func (d *dialer) connect(dest destination, addrs []netip.Addr, deadline time.Tim
 		res.RemoteIP = addrs[0]
 		tcp, err = d.connectOne(context.Background(), dest, addrs[0], time.Until(deadline))
 	default:
-		r := dialRace{dialer: d, dest: dest, deadline: deadline, order: d.failures.candidates(dest, addrs, rand.IntN)}
+		r := dialRace{dialer: d, dest: dest, deadline: deadline, order: d.failures.candidates(dest, addrs, d.random)}
 		result := r.run()
 		tcp, err = result.tcp, result.err
 		res.RemoteIP, addrs = r.order[result.index], r.order[:r.started]

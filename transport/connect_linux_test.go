@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"net"
 	"net/http"
-	"net/netip"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -82,11 +80,9 @@ func (f fleet) request() *Request {
 	return &Request{Scheme: "http", Host: f.dest.host, Port: f.dest.port, Method: "POST", Timeout: 30 * time.Second, Attempt: 1}
 }
 
-// prefer makes the next dial try the machines in this order, as if each had just failed.
-func (f fleet) prefer(tr *Transport, machines ...string) {
-	for i, machine := range machines {
-		tr.dialer.failures.failedAt.set(destinationAddress{f.dest, netip.MustParseAddr(machine)}, time.Now().Add(time.Duration(i)-time.Second))
-	}
+// inListedOrder makes the next dial try the machines in the order of their DNS records.
+func inListedOrder(tr *Transport) {
+	tr.dialer.failures, tr.dialer.random = failedAddresses{}, func(int) int { return 0 }
 }
 
 func TestRaceStartsEachAddressWhenItMay(t *testing.T) {
@@ -114,7 +110,7 @@ func TestRaceStartsEachAddressWhenItMay(t *testing.T) {
 			for i, delay := range tc.delays {
 				network.delays[machines[i]] = delay
 			}
-			f.prefer(tr, machines...)
+			inListedOrder(tr)
 			res := do(tr, f.request())
 			if network.starts() != tc.starts {
 				t.Errorf("%s: the connects started at %s, want %s", name, network.starts(), tc.starts)
@@ -166,7 +162,7 @@ func TestRaceSendsOneRequestAndClosesTheLoser(t *testing.T) {
 		tr := open(t, f.dns.use)
 		switchOff(tr).delays = map[string]time.Duration{machineA: time.Second + raceDelay, machineB: time.Second}
 		for range attempts {
-			f.prefer(tr, machineA, machineB)
+			inListedOrder(tr)
 			do(tr, f.request())
 		}
 	})
@@ -182,42 +178,22 @@ func TestRaceSendsOneRequestAndClosesTheLoser(t *testing.T) {
 	}
 }
 
-func TestRetryAvoidsTheAddressThatHasFailed(t *testing.T) {
-	for response, moves := range map[string]bool{
-		reply(502, ""): true, reply(503, ""): true, reply(504, ""): true, "not HTTP\r\n\r\n": true,
-		reply(500, ""): true, reply(429, "", "Connection: close"): false,
+func TestRetryAvoidsOnlyAnAddressThatHasNotResponded(t *testing.T) {
+	for response, want := range map[string]struct {
+		machine  string
+		isReused bool
+	}{
+		"not HTTP\r\n\r\n": {machineB, false}, reply(500, ""): {machineA, false}, reply(503, ""): {machineA, false}, reply(429, ""): {machineA, true},
 	} {
 		f := serveFleet(t, func(_ string, c net.Conn) { responding(always(response))(c) }, machineA, machineB)
 		tr, req := open(t, f.dns.use, func(o *Options) { o.Conns = 10 }), f.request() // no race, however slow the test is
-		f.prefer(tr, machineA, machineB)
-		var got []string
-		for req.Attempt = 1; req.Attempt <= 4; req.Attempt++ {
-			got = append(got, do(tr, req).RemoteIP.String())
-		}
-		want := []string{machineA, machineA, machineA, machineA}
-		if moves {
-			want = []string{machineA, machineB, machineA, machineB}
-		}
-		if !slices.Equal(got, want) {
-			t.Errorf("after %q, the attempts went to %v", response, got)
+		inListedOrder(tr)
+		do(tr, req)
+		req.Attempt = 2
+		if res := do(tr, req); res.RemoteIP.String() != want.machine || res.Timing.Reused != want.isReused {
+			t.Errorf("after %q, the retry got %+v", response, res)
 		}
 	}
-}
-
-// The only working machine needs more than the first address's share of the timeout.
-func TestRetryStartsWithTheAddressThatHasFailedFirst(t *testing.T) {
-	f := serveFleet(t, respondAndClose, machineA)
-	f.dns.set(f.dest.host, machineA, machineB)
-	synctest.Test(t, func(t *testing.T) {
-		tr := open(t, f.dns.use)
-		switchOff(tr).delays[machineA] = 20 * time.Second
-		f.prefer(tr, machineA, machineB)
-		first := do(tr, f.request())
-		order := tr.dialer.failures.inOrder(f.dest, first.Tried, func(int) int { return 0 })
-		if second := do(tr, f.request()); len(order) != 2 || order[0].String() != machineB || second.Outcome != Delivered {
-			t.Errorf("%+v, and then in the order %v: %+v", first, order, second)
-		}
-	})
 }
 
 func TestRetryAvoidsTheAddressWhoseHandshakeHasFailed(t *testing.T) {
@@ -225,7 +201,7 @@ func TestRetryAvoidsTheAddressWhoseHandshakeHasFailed(t *testing.T) {
 	f.dest.tls = true
 	tr, req := open(t, f.dns.use, func(o *Options) { o.Conns = 10 }), f.request()
 	req.Scheme = "https"
-	f.prefer(tr, machineA, machineB)
+	inListedOrder(tr)
 	if first, second := do(tr, req), do(tr, req); first.Outcome != Failed || first.Tried != nil || first.RemoteIP == second.RemoteIP {
 		t.Errorf("%+v, and then %v", first, second.RemoteIP)
 	}
@@ -243,7 +219,7 @@ func TestRetryAfterTimeoutLeavesKeptConnectionsOnlyForAnotherAddress(t *testing.
 			})(c)
 		}, machines...)
 		tr, req := open(t, f.dns.use, func(o *Options) { o.Conns = 10 }), f.request()
-		f.prefer(tr, machines...)
+		inListedOrder(tr)
 		do(tr, req)
 		held := tr.pool.get(f.dest)
 		do(tr, req)
@@ -256,6 +232,34 @@ func TestRetryAfterTimeoutLeavesKeptConnectionsOnlyForAnotherAddress(t *testing.
 		req.Attempt = 2
 		if res := do(tr, req); res.RemoteIP.String() != machines[len(machines)-1] || res.Timing.Reused != (len(machines) == 1) {
 			t.Errorf("with %v, the retry got %+v", machines, res)
+		}
+	}
+}
+
+func TestTrafficStaysSpreadAfterADeploy(t *testing.T) {
+	for _, response := range []string{reply(503, ""), reply(500, ""), "not HTTP\r\n\r\n"} {
+		for _, failures := range []int{2, 10} { // all machines but one, and all
+			f := serveFleet(t, func(_ string, c net.Conn) {
+				responding(func(r *http.Request, _ string) string {
+					if r.URL.Path == "/deploying" {
+						return response
+					}
+					return reply(200, "", "Connection: close")
+				})(c)
+			}, machineA, machineB, machineC)
+			tr, req := open(t, f.dns.use, func(o *Options) { o.Conns = 10 }), f.request()
+			for req.URI = "/deploying"; req.Attempt <= failures; req.Attempt++ {
+				if res := do(tr, req); res.Outcome != Failed {
+					t.Fatalf("%+v", res)
+				}
+			}
+			got := map[string]int{}
+			for range 100 {
+				got[do(tr, f.request()).RemoteIP.String()]++
+			}
+			if min(got[machineA], got[machineB], got[machineC]) < 5 {
+				t.Errorf("after %d times %q, the machines got %v", failures, response, got)
+			}
 		}
 	}
 }

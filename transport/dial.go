@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"math/rand/v2"
 	"net"
 	"net/netip"
 	"os"
@@ -24,7 +25,8 @@ type dialer struct {
 	tls       *handshaker
 	protocols *protocolSet
 	failures  failedAddresses
-	pool      *pool // for spare sockets
+	random    func(n int) int // chooses the first address
+	pool      *pool           // for spare sockets
 	net       net.Dialer
 	proxy     *proxyDialer // nil: connections are made directly
 	log       *slog.Logger
@@ -36,6 +38,7 @@ func newDialer(o Options, g *guard, r *resolver, h *handshaker, p *pool) *dialer
 		resolver:  r,
 		tls:       h,
 		protocols: newProtocolSet(),
+		random:    rand.IntN,
 		pool:      p,
 		proxy:     newProxyDialer(o),
 		log:       o.Logger,
