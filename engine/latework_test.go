@@ -41,6 +41,7 @@ type company struct {
 	chatRefuses  func(chatEvent) bool
 	chatPause    time.Duration // for which the chat's first response asks
 	chatAttempts int
+	admittedAt   time.Time // of the last request that the limit on /limited/ has not refused
 }
 
 type chatEvent struct {
@@ -95,6 +96,10 @@ func (c *company) Do(req *transport.Request, res *transport.Result) {
 	*res = transport.Result{Status: 200, Outcome: transport.Delivered, Connected: true, Started: time.Now(), Latency: time.Millisecond}
 	c.mu.Lock()
 	chance, isDown, pause := c.roll(req.DeliveryID), c.isDown, time.Until(c.pausedUntil)
+	isLimited := strings.HasPrefix(req.URI, "/limited/") && time.Since(c.admittedAt) < 900*time.Millisecond
+	if !isLimited {
+		c.admittedAt = time.Now()
+	}
 	if req.Port == chatPort {
 		var ev chatEvent
 		_ = json.Unmarshal(req.Body, &ev)
@@ -112,6 +117,7 @@ func (c *company) Do(req *transport.Request, res *transport.Result) {
 		Fails   float64 // the chance
 		Takes   time.Duration
 		Status  int
+		Until   int64  // the Unix time at which Status ends, or 0
 		Refused string // by the endpoints whose path begins with it
 	}
 	_ = json.Unmarshal(req.Body, &does)
@@ -122,8 +128,10 @@ func (c *company) Do(req *transport.Request, res *transport.Result) {
 	case does.Takes >= req.Timeout:
 		replyAfter(req.Timeout)(res)
 		res.Status, res.Outcome, res.Code, res.Latency = 0, transport.Failed, transport.CodeTimeout, req.Timeout
-	case does.Status == 429:
+	case does.Status == 429 && (does.Until == 0 || time.Now().Unix() < does.Until):
 		askForPause(res, time.Minute)
+	case isLimited:
+		askForPause(res, time.Second)
 	case pause > 0 && req.URI == "/discord":
 		askForPause(res, pause)
 		res.Headers = fmt.Appendf(nil, "Retry-After: %d\nX-RateLimit-Reset-After: %.3f\n", pause.Milliseconds(), pause.Seconds())
@@ -293,6 +301,10 @@ func inQueue(s *Send)   { s.Queue = "jobs" }
 func withKey(s *Send)   { s.OrderingKey = "order-7" }
 func asLongJob(s *Send) { s.Policy.Timeout = 5 * time.Minute }
 
+func (c *company) toPath(path string) func(*Send) {
+	return func(s *Send) { s.Target = targetOf(c.t, clinicHost+path) }
+}
+
 func blockedBy(line func(*Send)) act {
 	return func(c *company, submit func(string, ...func(*Send)), second int) {
 		burst(1, fails, line)(c, submit, second)
@@ -393,6 +405,9 @@ var lateScenes = []lateScene{
 	{"a quiet receiver is down", allWays, together(downFor(once), burst(1, works, func(s *Send) {
 		s.Policy.BaseDelay, s.Policy.Jitter = 3*time.Minute, JitterNone // too few attempts for the breaker's message
 	})), `^(destination|endpoint)_failing`},
+	{"one URL responds only with 429", sendWays, func(c *company, submit func(string, ...func(*Send)), second int) {
+		among(`{"status":429}`, 4, c.toPath("/quota"))(c, submit, second)
+	}, `^destination_failing .* A URL of .* HTTP 429`},
 	{"a pause of an hour is asked for", allWays, together(asksForPause(time.Hour), burst(1, works)), `_failing .* It has asked for a pause of (1\.0 h|\d\d\.\d min) with Retry-After`},
 
 	{"2% fail at random", allWays, steady(3, `{"fails":0.02}`), ""},
@@ -443,9 +458,17 @@ var lateScenes = []lateScene{
 	{"a deploy of 30 s meets the only events", allWays, together(downFor(30), burst(8, works)), ""},
 	{"one pause of two minutes is asked for", allWays, together(asksForPause(2*time.Minute), burst(1, works)), ""},
 	{"one pause of 12 minutes is asked for", sendWays, together(asksForPause(12*time.Minute), burst(1, works)), ""},
-	{"one URL is asked to wait", sendWays, func(c *company, submit func(string, ...func(*Send)), second int) {
-		among(`{"status":429}`, once, func(s *Send) { s.Target = targetOf(c.t, clinicHost+"/search") })(c, submit, second)
+	{"one URL is asked to wait for four minutes", sendWays, func(c *company, submit func(string, ...func(*Send)), second int) {
+		among(fmt.Sprintf(`{"status":429,"until":%d}`, time.Now().Unix()+240), once, c.toPath("/search"))(c, submit, second)
 	}, ""},
+	{"a limited URL has successes", sendWays, func(c *company, submit func(string, ...func(*Send)), second int) {
+		among(fmt.Sprintf(`{"status":429,"until":%d}`, time.Now().Unix()+90), 100, c.toPath("/search"))(c, submit, second)
+	}, ""},
+	{"a burst with ids drains at its host's limit", sendWays[:1], doing(func(c *company) {
+		for i := range 700 {
+			c.submit(works, c.toPath(fmt.Sprint("/limited/", i)))
+		}
+	}), ""},
 	{"every run takes 200 s", sendWays[:1], doing(func(c *company) {
 		run := c.newSend(takes(200 * time.Second))
 		asLongJob(run)
@@ -538,6 +561,12 @@ func TestLongBacklogsAreReportedOnlyIfTheyKeepGrowing(t *testing.T) {
 		{"a burst that takes two minutes to arrive", sendWays, afterLimit(slowly, together(
 			burst(100, works), startingAt(60, burst(100, works)), startingAt(120, burst(100, works)), startingAt(20*60, burst(200, works)),
 		)), ""},
+		{"three batches in a quarter of an hour", sendWays, afterLimit(slowly, together(
+			burst(120, works), startingAt(7*60, burst(120, works)), startingAt(14*60, burst(120, works)),
+		)), ""},
+		{"a job in two batches that has nearly drained at the next", sendWays, afterLimit(slowly, together(
+			burst(100, works), startingAt(7*60, burst(100, works)), startingAt(30*60, burst(200, works)),
+		)), ""},
 		{"a queue", sendWays, burst(18, takes(200*time.Second), inQueue, asLongJob), ""},
 		{"too large a batch each five minutes", sendWays, afterLimit(slowly, repeated(300, burst(50, works))), "configured rate limit"},
 		{"too many jobs for a queue", sendWays, repeated(130, burst(1, takes(290*time.Second), inQueue, asLongJob)), "queues set"},
@@ -546,6 +575,33 @@ func TestLongBacklogsAreReportedOnlyIfTheyKeepGrowing(t *testing.T) {
 			t.Parallel()
 			simulate(t, func(t *testing.T) {
 				newCompany(t, false).play(scene, asSend, timetable{warned: 38 * 60, interrupted: once, warnedAgain: once, end: 62 * 60})
+			})
+		})
+	}
+}
+
+// The backlog of such a job dips between its runs. Its warning must last through the dips.
+func TestPeriodicJobAboveItsLimitWarnsOnce(t *testing.T) {
+	t.Parallel()
+	slowly, oneAtATime := DestinationChange{Rate: new(0.05)}, DestinationChange{Parallelism: new(1)}
+	job := burst(1, takes(time.Minute), inQueue, asLongJob)
+	for name, tc := range map[string]struct {
+		warned, end int // minutes
+		act         act
+	}{
+		"hourly at a rate":         {123, 245, afterLimit(slowly, repeated(3600, burst(360, works)))},
+		"hourly at a parallelism":  {123, 245, afterLimit(oneAtATime, repeated(3600, burst(600, takes(12*time.Second))))},
+		"half-hourly in a queue":   {63, 125, repeated(1800, burst(60, takes(time.Minute), inQueue, asLongJob))},
+		"each 20 minutes":          {43, 65, afterLimit(slowly, repeated(1200, burst(120, works)))},
+		"each 10 minutes":          {53, 125, afterLimit(slowly, repeated(600, burst(42, works)))},
+		"irregularly into a queue": {63, 125, together(repeated(67, job), repeated(190, job), repeated(211, job))},
+	} {
+		if testing.Short() && tc.end > 65 {
+			continue
+		}
+		t.Run(name, func(t *testing.T) {
+			withCompany(t, func(c *company) {
+				c.play(lateScene{act: tc.act, want: "^deliveries_overdue"}, asSend, timetable{warned: tc.warned * 60, interrupted: once, warnedAgain: once, end: tc.end * 60})
 			})
 		})
 	}

@@ -24,12 +24,14 @@ func withFewSlots(t *testing.T, scene func(*testing.T, *company)) {
 }
 
 // spread submits n sends to 20 hosts.
-func (c *company) spread(n int, body string) {
+func (c *company) spread(n int, body string, changes ...func(*Send)) {
 	for i := range n {
 		port := 100 + (int(time.Now().Unix())*n+i)%20
-		c.submit(body, func(s *Send) { s.Target = targetOf(c.t, fmt.Sprint("http://127.0.0.1:", port)) })
+		c.submit(body, append(changes, func(s *Send) { s.Target = targetOf(c.t, fmt.Sprint("http://127.0.0.1:", port)) })...)
 	}
 }
+
+func tomorrow(s *Send) { s.NotBefore = time.Now().Add(24 * time.Hour) }
 
 func isServerBehind(c condition.Condition) bool { return c.Kind == condition.ServerBehind }
 
@@ -78,6 +80,12 @@ func TestServerIsNotBehindUnlessMoreSlotsWouldHelp(t *testing.T) {
 				c.spread(1, slow)
 			}
 		},
+		"a burst drains beside reminders": func(c *company, second int) {
+			if second < 30 {
+				c.spread(10, slow)
+			}
+			c.spread(3, slow, tomorrow)
+		},
 		"dead receivers fill the slots": func(c *company, _ int) { c.spread(2, takes(time.Hour)) },
 		"a destination is at its own limit": func(c *company, second int) {
 			afterLimit(DestinationChange{Parallelism: new(2)}, steady(2, slow))(c, c.submit, second)
@@ -98,4 +106,20 @@ func TestServerIsNotBehindUnlessMoreSlotsWouldHelp(t *testing.T) {
 			})
 		})
 	}
+}
+
+// The due work falls between two batches, and the reminders keep the backlog growing after the last.
+func TestServerIsBehindWhileBatchesExceedItsSlots(t *testing.T) {
+	withFewSlots(t, func(t *testing.T, c *company) {
+		for second := range 360 {
+			if second%30 == 0 && second <= 240 {
+				c.spread(60, takes(10*time.Second))
+			}
+			c.spread(3, works, tomorrow)
+			letPass(time.Second)
+			if isBehind := slices.ContainsFunc(c.warnings(), isServerBehind); second >= 150 && second < 270 && !isBehind || second >= 340 && isBehind {
+				t.Fatalf("after %d s, the warnings are %+v", second, c.warnings())
+			}
+		}
+	})
 }

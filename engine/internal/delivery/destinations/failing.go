@@ -23,6 +23,9 @@ const (
 	retryWindow   = 6*time.Minute + 30*time.Second
 	maxAskedPause = 15 * time.Minute
 
+	// passingRefusal is how long a URL may respond only with 429 while other URLs of its host succeed.
+	passingRefusal = 5 * time.Minute
+
 	// idleFailure is how long a destination counts as failing without a retry that is pending.
 	idleFailure = 10 * time.Minute
 )
@@ -116,7 +119,7 @@ func (r *Reporter) reportFailing(s *condition.Survey, explained map[state.Lane]b
 		f := &lanes[i]
 		v, isListed := r.inspect().Lane(f.Lane)
 		pending := r.pending(f.Lane, &v)
-		streak, whole := r.lastingStreak(f, pending > 0, s.Now)
+		streak, whole := r.lastingStreak(f, pending > 0, v.Pace > 0, s.Now)
 		if streak == nil || r.isStopped(f.Lane) || v.Waits && v.Reason.IsOutage() {
 			continue
 		}
@@ -146,7 +149,7 @@ func (r *Reporter) reportFailing(s *condition.Survey, explained map[state.Lane]b
 
 // lastingStreak returns the longest streak that makes a lane count as failing, or nil. whole is the verdict
 // on all of its URLs together. One of several must have failed for passingFailure by itself.
-func (r *Reporter) lastingStreak(f *stats.FailingLane, hasPending bool, now time.Time) (longest *stats.Streak, whole Verdict) {
+func (r *Reporter) lastingStreak(f *stats.FailingLane, hasPending, isPaced bool, now time.Time) (longest *stats.Streak, whole Verdict) {
 	age := func(unixMilli int64) time.Duration { return now.Sub(time.UnixMilli(unixMilli)) }
 	isCurrent := func(s *stats.Streak) bool { return age(s.Last).Abs() < idleFailure || hasPending && s.RetryAt != 0 }
 	isActive := false
@@ -157,7 +160,8 @@ func (r *Reporter) lastingStreak(f *stats.FailingLane, hasPending bool, now time
 		}
 		isActive = true
 		// A host's rate limit refuses whichever URL comes next.
-		lasts := s.Isolated && s.Last-s.First >= passingFailure.Milliseconds() && s.HTTPStatus != http.StatusTooManyRequests
+		isExcused := s.HTTPStatus == http.StatusTooManyRequests && (isPaced || s.Last-s.First < passingRefusal.Milliseconds())
+		lasts := s.Isolated && s.Last-s.First >= passingFailure.Milliseconds() && !isExcused
 		isRecent := age(max(s.Last, s.RetryAt)) < idleFailure
 		isLongest := longest == nil || s.First < longest.First
 		if lasts && isCurrent(&s.Streak) && isRecent && isLongest {

@@ -92,6 +92,7 @@ func (r *Reporter) forgetLate() {
 	r.lateWatches, r.watchedSince = nil, time.Time{}
 	r.late.Store(nil)
 	r.dueInOrders.Store(nil)
+	r.falls.Store(0)
 }
 
 func (r *Reporter) scanLate(ctx context.Context) error {
@@ -103,6 +104,7 @@ func (r *Reporter) scanLate(ctx context.Context) error {
 	err := s.walk()
 	if err == nil {
 		r.dueInOrders.Store(new(s.inOrders))
+		s.countFalls()
 		err = s.judgeAll()
 	}
 	if err != nil {

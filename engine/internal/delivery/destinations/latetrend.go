@@ -2,35 +2,32 @@ package destinations
 
 import "time"
 
-const quarterHour = 15 * time.Minute
+// peakInterval is how far apart two peaks must be to count twice. A job may arrive in several batches.
+const peakInterval = 15 * time.Minute
 
 // A backlogTrend tells a backlog that keeps growing from one that a burst has raised in a single step.
-// The minutes find a steady excess of arrivals. The quarters of an hour find arrivals that are further apart.
+// The minutes find a steady excess of arrivals. The peaks find a periodic job, whose backlog dips between runs.
 type backlogTrend struct {
-	minutes, quarters checkpoints
-	latest            int64
+	minutes checkpoints
+	peaks   peaks
+	latest  int64
 }
 
 // note adds the backlog that a scan has found. isOld says whether a part of it has waited for lateAfter.
 func (t *backlogTrend) note(backlog int64, isOld bool, now time.Time) {
 	t.latest = backlog
-	t.minutes.note(backlog, time.Minute, now)
-	switch {
-	case !isOld:
-		t.quarters = checkpoints{}
-	case t.quarters.count == 0:
-		// The quarters count from the start of the backlog. Its first size is taken only now, so that the
-		// burst with which it began is no growth.
-		t.quarters.note(backlog, quarterHour, now.Add(-lateAfter))
-	default:
-		t.quarters.note(backlog, quarterHour, now)
+	t.minutes.note(backlog, now)
+	if isOld {
+		t.peaks.note(backlog, now)
+	} else {
+		t.peaks = peaks{}
 	}
 }
 
-// keepsGrowing reports growth in each of the last three minutes, or of the last two quarters of an hour.
+// keepsGrowing reports growth in each of the last three minutes, or a second new peak.
 func (t *backlogTrend) keepsGrowing() bool {
 	hasTurned := t.latest < t.minutes.backlogs[0]
-	return t.minutes.hasGrownInEach(3) && !hasTurned || t.quarters.hasGrownInEach(2)
+	return t.minutes.hasGrownInEach(3) && !hasTurned || t.peaks.count >= 2
 }
 
 // hasNotShrunk reports whether the backlog is at least as large as it was trendTime ago.
@@ -44,24 +41,43 @@ func (t *backlogTrend) growthPerSecond() float64 {
 	return float64(t.minutes.backlogs[0]-t.minutes.backlogs[3]) / (3 * time.Minute).Seconds()
 }
 
-// checkpoints holds the size of a backlog at the starts of consecutive spans of time.
+// peaks counts the new peaks of a backlog since it became late.
+type peaks struct {
+	first, highest int64 // sizes of the backlog
+	count          int
+	countedAt      time.Time
+}
+
+func (p *peaks) note(backlog int64, now time.Time) {
+	switch {
+	case p.first == 0:
+		p.first = backlog
+	case 2*backlog < p.first: // it drains after all
+		p.count = 0
+	case backlog > p.highest && now.Sub(p.countedAt).Abs() >= peakInterval:
+		p.count, p.countedAt = p.count+1, now
+	}
+	p.highest = max(p.highest, backlog)
+}
+
+// checkpoints holds the size of a backlog at the starts of consecutive minutes.
 type checkpoints struct {
 	backlogs   [4]int64 // newest first
 	count      int      // how many have been taken
-	startMilli int64    // of the current span
+	startMilli int64    // of the current minute
 }
 
-// note takes a checkpoint if a new span has begun.
-func (c *checkpoints) note(backlog int64, span time.Duration, now time.Time) {
+// note takes a checkpoint if a new minute has begun.
+func (c *checkpoints) note(backlog int64, now time.Time) {
 	passed := now.Sub(time.UnixMilli(c.startMilli))
 	switch {
 	case c.count == 0, passed < 0: // or the clock was set back
 		*c = checkpoints{backlogs: [4]int64{backlog}, count: 1, startMilli: now.UnixMilli()}
-	case passed >= span:
+	case passed >= time.Minute:
 		copy(c.backlogs[1:], c.backlogs[:])
 		c.backlogs[0] = backlog
 		c.count++
-		c.startMilli += passed.Truncate(span).Milliseconds()
+		c.startMilli += passed.Truncate(time.Minute).Milliseconds()
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/internal/delivery/schedbridge"
 	"github.com/harepost/harepost/engine/lane"
+	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/scheduler"
 )
 
@@ -31,7 +32,8 @@ type laneScan struct {
 	behind           map[scheduler.LaneKey]*Behind
 	behindConfigured int // how many of them have their own parallelism
 
-	server serverTrend
+	server  serverTrend
+	starved []state.Lane // lanes that wait for the server's slots
 
 	delayed []scheduler.LaneKey // lanes with a delivery that has been due for throttledAfter
 
@@ -60,7 +62,7 @@ func (s *Service) UpdateMetrics() {
 			w.paused++
 		}
 	})
-	starved := starvedLanes{cpuWait: cpuWait}
+	starved := starvedLanes{cpuWait: cpuWait, falls: s.falls.Load()}
 	s.inspect().EachLane(func(v *scheduler.LaneView) {
 		w.count(v)
 		l := topLane{key: v.Key, pending: s.pending(schedbridge.StateLane(v.Key), v), inFlight: v.InFlight}
@@ -76,6 +78,7 @@ func (s *Service) UpdateMetrics() {
 		}
 		if waitsForSlots(v) {
 			starved.add(v, int64(v.Young)+b.Pending, at)
+			w.starved = append(w.starved, schedbridge.StateLane(v.Key))
 		}
 		if lagOf(v, at) > throttledAfter {
 			w.delayed = append(w.delayed, v.Key)

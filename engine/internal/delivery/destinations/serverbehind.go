@@ -28,6 +28,8 @@ func waitsForSlots(v *scheduler.LaneView) bool {
 // starvedLanes sums up the lanes that one scan has found waiting for the server's slots.
 type starvedLanes struct {
 	cpuWait time.Duration // see isShortOfCPU
+	// falls is how often in a row their due work has fallen. pending cannot tell, because it includes delayed sends.
+	falls int32
 
 	pending    int64
 	lag        time.Duration // the longest
@@ -76,14 +78,14 @@ func (w *serverWatch) observe(latest starvedLanes, now time.Time) serverTrend {
 	}
 
 	switch {
-	case w.keepsGrowing() && latest.lag >= minLag:
+	case w.keepsGrowing() && latest.lag >= minLag && latest.falls == 0:
 		t.behindSince = cmp.Or(t.behindSince, now)
 		growth := float64(latest.pending-first.pending) / (growthSpans * scansPerSpan * MetricsInterval).Seconds()
 		t.slotFactor = 2
 		if latest.throughput > 0 {
 			t.slotFactor = min(max(headroom*(1+growth/latest.throughput), 2), maxSlotFactor)
 		}
-	case t.pending == 0, t.pending < first.pending:
+	case t.pending == 0, t.pending < first.pending, latest.falls > scansPerSpan: // a growing backlog also falls between its batches
 		t.behindSince = time.Time{}
 	}
 	return *t
@@ -96,6 +98,29 @@ func (w *serverWatch) keepsGrowing() bool {
 		}
 	}
 	return w.scans[0].pending > 0
+}
+
+// countFalls compares the due work of the starved lanes with the previous scan for late work. Without a
+// change, the count stays, because slow attempts end less often than scans.
+func (s *lateScan) countFalls() {
+	scan := s.lastScan.Load()
+	if scan == nil {
+		return
+	}
+	var growth int64
+	for _, l := range scan.starved {
+		if t := s.tallies[l]; t != nil {
+			growth += t.backlog
+		}
+		if w := s.lateWatches[l]; w != nil {
+			growth -= w.trend.latest
+		}
+	}
+	if growth < 0 {
+		s.falls.Add(1)
+	} else if growth > 0 {
+		s.falls.Store(0)
+	}
 }
 
 func (s *Service) serverTrend() serverTrend {

@@ -29,6 +29,7 @@ type Service struct {
 	// The results of the scan for late work.
 	late        atomic.Pointer[map[account.ID]map[state.Lane]*Late]
 	dueInOrders atomic.Pointer[map[state.Lane]int64] // the earliest due time behind the head of an order
+	falls       atomic.Int32                         // see starvedLanes
 
 	scanning  sync.Mutex                   // guards the fields below
 	watches   map[scheduler.LaneKey]*watch // each has had an attempt in flight lately, which bounds them
