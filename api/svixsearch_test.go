@@ -75,3 +75,11 @@ func TestCustomersDryRunCountsAsARead(t *testing.T) {
 	s.do("POST", path+"/recover?dry_run=false", token, body).want(429)
 	s.do("DELETE", path+"?dry_run=true", token, "").want(429)
 }
+
+func TestNoAndOffMeanNoDryRun(t *testing.T) {
+	t.Parallel()
+	s := startShop(t)
+	body := fmt.Sprintf(`{"since":%q}`, time.Now().Add(-time.Hour).Format(time.RFC3339))
+	s.do("POST", erpPath+"/recover?dry_run=no", s.key, body).want(202)
+	s.do("POST", erpPath+"/replay-missing?dry_run=off", s.key, body).want(202)
+}

@@ -107,6 +107,8 @@ func TestComputedValuesAreReadInEitherSpelling(t *testing.T) {
 	both(`"delay_ms":3599999.01`, `"delay_ms":3600000`, "")
 	both(`"delay_ms":1e-3`, `"delay_ms":1`, "")
 	both(`"delay_ms":-0.4`, "", "delay_ms is negative")
+	both(`"delay_ms":-86400000`, "", "delay_ms is negative, and counts as 0")
+	both(`"delay_ms":-1702967296`, "", "delay_ms is negative by 19.7 days, and counts as 0: the likely cause is an overflow")
 	both(callback+`,"delay_ms":-12}`, callback+"}", "callback.delay_ms is negative")
 	both(`"delivery":{"base_delay_ms":1499.5,"timeout_ms":2000.1}`, `"delivery":{"base_delay_ms":1500,"timeout_ms":2001}`, "")
 	for _, number := range []string{"1781136000", "1781136000000", "1781136000.000", "1781136000000.5", "1.781136E9"} {

@@ -2,6 +2,7 @@ package sendreq
 
 import (
 	"bytes"
+	"fmt"
 	"regexp"
 	"strconv"
 	"strings"
@@ -30,9 +31,12 @@ func (r *Request) readDelay() error {
 		v = bytes.Trim(v, `"`)
 	}
 	n, err := jsondec.ParseRoundedUp(field, v)
+	const dayMillis = 24 * 60 * 60 * 1000
 	switch maxMillis := r.parser.MaxDelay.Milliseconds(); {
 	case err != nil:
 		return err
+	case n < -dayMillis && !r.refusesPastDelay:
+		r.Warn(fmt.Sprintf("%s is negative by %.1f days, and counts as 0: the likely cause is an overflow, since a 32-bit integer holds only 24 days", field, -float64(n)/dayMillis))
 	case n < 0 && !r.refusesPastDelay:
 		r.Warn(field + " is negative, and counts as 0")
 	case n < 0 || n > maxMillis:

@@ -6,12 +6,14 @@ import (
 	"encoding/base64"
 	"errors"
 	"strconv"
+	"strings"
 	"time"
 	"unicode/utf8"
 
 	"github.com/harepost/harepost/api/internal/jsondec"
 	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/internal/phrase"
 	"github.com/harepost/harepost/internal/tracing"
 )
 
@@ -410,7 +412,7 @@ func (r *Request) setSchedule(now time.Time) error {
 		r.Send.NotBefore = now.Add(r.delay)
 	}
 	if r.notBefore.Sub(now) > r.parser.MaxDelay {
-		return problem.RefusedValue("not_before", r.notBefore.Format(time.RFC3339), "it is further ahead than "+r.parser.MaxDelay.String())
+		return problem.RefusedValue("not_before", r.notBefore.Format(time.RFC3339), "it is further ahead than "+strings.Replace(phrase.Duration(r.parser.MaxDelay), ".0 ", " ", 1))
 	}
 	// The later time wins. A time in the past is ignored.
 	if r.notBefore.After(now) && r.notBefore.After(r.Send.NotBefore) {

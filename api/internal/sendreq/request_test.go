@@ -413,7 +413,7 @@ func TestSendLimits(t *testing.T) {
 	accepted(with(`"delay_ms":3600000`))
 	wantRefused(with(`"delay_ms":3600001`), "delay_ms", "3600000")
 	accepted(with(`"not_before":"2026-06-10T15:22:10Z"`))
-	wantRefused(with(`"not_before":"2026-06-10T15:22:11Z"`), "not_before", "1h")
+	wantRefused(with(`"not_before":"2026-06-10T15:22:11Z"`), "not_before", "1 h")
 }
 
 func TestSendSchedule(t *testing.T) {
@@ -446,7 +446,7 @@ func TestSendSchedule(t *testing.T) {
 	refuse(`"not_before":"2026-06-10"`, "not_before", "RFC 3339")
 	refuse(`"not_before":"2026-06-10T14:22:10"`, "not_before", "RFC 3339")
 	refuse(`"not_before":"2026-13-10T14:22:10Z"`, "not_before", "RFC 3339")
-	refuse(`"not_before":"2027-06-10T14:22:11Z"`, "not_before", "further ahead")
+	refuse(`"not_before":"2027-06-10T14:22:11Z"`, "not_before", "further ahead than 365 days")
 	refuse(`"delay_ms":31536000001`, "delay_ms")
 	refuse(`"expires_at":"2026-06-10T14:22:10Z"`, "expires_at")
 	refuse(`"delay_ms":1000,"expires_at":"2026-06-10T14:22:11Z"`, "expires_at")

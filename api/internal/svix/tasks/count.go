@@ -14,7 +14,9 @@ import (
 
 // readDryRun reads whether a request only counts, and from where.
 func readDryRun(c *rest.Call) (isDry bool, from delivery.ID) {
-	c.QueryBool("dry_run", false) // reports a mistyped value, but no empty one
+	if value := c.Query("dry_run"); value != "no" && value != "off" {
+		c.QueryBool("dry_run", false) // reports a mistyped value, but no empty one
+	}
 	if c.HTTP.QueryArgs().Has("dry_run") && c.Query("dry_run") == "" {
 		c.MalformedQuery("dry_run", "must be true or false")
 	}
