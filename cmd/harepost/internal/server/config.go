@@ -263,7 +263,7 @@ func (c *Cmd) checkNumbers() (mistakes []error) {
 	refuseIf(c.MaxSends < 0, "--max-concurrent-sends must not be negative (0 selects the default), not %d", c.MaxSends)
 	refuseIf(c.RateLimit < 0, "--rate-limit must not be negative (0 is no limit), not %d", c.RateLimit)
 	refuseIf(c.BreakerFailures < 0, "--breaker-failures must not be negative (0 is never), not %d", c.BreakerFailures)
-	refuseIf(c.LaneConcurrency > c.MaxInFlight,
+	refuseIf(c.LaneConcurrency > c.MaxInFlight && c.isSet("max-in-flight"), // otherwise fitDescriptors decides
 		"--destination-concurrency %d must not exceed --max-in-flight %d", c.LaneConcurrency, c.MaxInFlight)
 	return mistakes
 }

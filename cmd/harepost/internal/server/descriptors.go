@@ -30,6 +30,10 @@ func (c *Config) fitDescriptors(limit, machineAttempts int, log *slog.Logger) de
 		log.Error("the limit of open files is below the minimum, so storage may fail: raise it (ulimit -n, LimitNOFILE=)",
 			"limit", limit, "minimum", d.Total())
 	}
+	if c.LaneConcurrency > max(d.Attempts, c.MaxInFlight) {
+		log.Warn("--destination-concurrency is above this machine's default for --max-in-flight, so it is lowered: set --max-in-flight too",
+			"destination_concurrency", c.LaneConcurrency, "max_in_flight", d.Attempts)
+	}
 	c.MaxConnections, c.MaxInFlight = d.APIConns, d.Attempts
 	c.LaneConcurrency = min(c.LaneConcurrency, d.Attempts)
 	return d

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"io"
 	"log/slog"
 	"regexp"
 	"strconv"
@@ -67,4 +68,16 @@ func TestFollowingTheAdviceDoublesTheAttempts(t *testing.T) {
 	check(`open files.* restart the server$`, true, 8000)
 	check(`open files.* restart the server$`, true, 1024)
 	check(`open files.* --max-in-flight \d+$`, true, 20_000, "--max-in-flight=15000")
+}
+
+func TestDestinationConcurrencyMayUseTheMachinesDefaultForMaxInFlight(t *testing.T) {
+	for value, want := range map[string]int{"6000": 6000, "40000": 32768} {
+		if _, err := mustParseServe(t, "--data-dir", "x", "--dev", "--destination-concurrency", value).Load(io.Discard); err != nil {
+			t.Error(err)
+		}
+		c, logged := fitted(t, 65536, "--destination-concurrency", value)
+		if c.LaneConcurrency != want || strings.Contains(logged, "--destination-concurrency") != (want != 6000) {
+			t.Errorf("%s has become %d, and the log has %q", value, c.LaneConcurrency, logged)
+		}
+	}
 }
