@@ -49,7 +49,9 @@ type Options struct {
 	routeAddress string          // the local address that leads to the server at --url; empty if it is on this machine
 	ProbeWait    time.Duration   `kong:"-" default:"15s"`         // for the test delivery through the server at --url
 	DrainWait    time.Duration   `kong:"-" default:"30s"`         // without arrivals, before the rest counts as lost
+	AwayWait     time.Duration   `kong:"-" default:"30s"`         // for the server at --url to come back
 	SettleWait   time.Duration   `kong:"-" full:"10s" quick:"2s"` // for the system to become idle
+	Behaviour    string          `kong:"-"`                       // of the receiver in every round; see --receiver-behaviour
 	ProfileDir   string          `kong:"-"`                       // if set, receives a CPU profile of each system
 	Versions     report.Versions `kong:"-"`                       // this program's versions
 	Command      []string        `kong:"-"`                       // the command line, for the report
@@ -160,7 +162,10 @@ func (o *Options) validate() error {
 
 // Config returns the options for starting a system.
 func (o *Options) Config() system.Config {
-	return system.Config{Engine: o.Engine, EngineFlags: o.EngineFlags, Env: o.engineEnv, Child: o.Child, CA: string(o.CA), Resolver: o.resolver, Pprof: o.ProfileDir != ""}
+	return system.Config{
+		Engine: o.Engine, EngineFlags: o.EngineFlags, Env: o.engineEnv, Child: o.Child,
+		CA: string(o.CA), Resolver: o.resolver, Timeout: o.baselineTimeout(), Pprof: o.ProfileDir != "",
+	}
 }
 
 // againstRounds is the default number of rounds with --against. After four rounds the order has

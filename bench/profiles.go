@@ -20,9 +20,6 @@ func (s *Session) takeProfiles(ctx context.Context) error {
 	if s.Options.ProfileDir == "" {
 		return nil
 	}
-	if err := os.MkdirAll(s.Options.ProfileDir, 0o755); err != nil {
-		return fmt.Errorf("bench: create --profile-dir: %w", err)
-	}
 	var columns []stages.Column
 	for _, p := range s.profiled {
 		if !slices.Contains([]string{report.Engine, report.Against, report.Forwarder, report.LogOnly}, p.System) {

@@ -26,6 +26,7 @@ type Plan struct {
 	Generator load.Options // completed by Testbed.StartLoad
 	Receiver  target.Options
 	Accounts  int
+	Overload  bool                                  // on purpose, so refusals and a missed rate get no warning
 	Workers   int                                   // of a forwarder; default: the generator's connections
 	Store     *AgedStore                            // optional; the engine starts on a copy of it
 	Setup     func(context.Context, *Testbed) error // optional; runs before the load
@@ -64,16 +65,24 @@ type Measurement struct {
 	Timeline     []report.Sample
 	Arrivals     target.Report
 
+	// These fields are used with Options.Behaviour.
+	limitedPercent float64 // of the load's time, in which a destination was at its limit
+	hasGivenUp     bool    // the server has reported the missing sends as failed
+
 	// Snapshots after the warm-up, after the load, and once the system is idle again.
 	Before, Loaded, Settled Snapshot
 }
 
-// measure starts all processes, runs one round and stops them.
+// measure starts all processes, runs one round and stops them. After an error, the round has
+// values if a part of it was measured.
 func (s *Session) measure(ctx context.Context, p Plan, number int) (r report.Round, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	o := s.Options.For(p.System)
 	o.EngineFlags, o.engineEnv = slices.Concat(o.EngineFlags, p.Flags), p.Env
+	if o.Behaviour != "" {
+		p.setBehaviour(o.Behaviour)
+	}
 	st, err := NewTestbed(ctx, o, TestbedOptions{
 		System: p.System, Receiver: p.Receiver, Accounts: p.Accounts, Workers: cmp.Or(p.Workers, p.Generator.Connections), Store: p.Store,
 	})
@@ -98,13 +107,14 @@ func (s *Session) measure(ctx context.Context, p Plan, number int) (r report.Rou
 		return r, err
 	}
 	if p.Run != nil {
-		return p.Run(ctx, &b, number)
+		r, err = p.Run(ctx, &b, number)
+	} else if err = b.RunLoad(ctx, s.Progress.Watch(p, number)); err == nil {
+		r, err = b.Finish(ctx, number)
 	}
-	watch := s.Progress.Watch(p, number)
-	if err := b.RunLoad(ctx, watch); err != nil {
-		return r, err
+	if err != nil && r.Values == nil {
+		r = b.Salvage(ctx, number)
 	}
-	return b.Finish(ctx, number)
+	return r, err
 }
 
 // stopCompanion stops the companion, if one is left.
@@ -121,25 +131,47 @@ func (b *Measurement) Finish(ctx context.Context, number int) (r report.Round, e
 	if err := b.drain(ctx); err != nil {
 		return r, err
 	}
-	if err := b.Testbed.Receiver.Call(child.Request{Do: child.DoReport}, &b.Arrivals); err != nil {
+	if err := b.fetchArrivals(); err != nil {
 		return r, err
 	}
-	r = b.result(b.Arrivals)
-	r.System, r.Load, r.Number = b.Plan.name(), b.Plan.Load, number
+	r = b.result(number)
 	err = b.explainMissing(ctx, &r)
 	return r, err
 }
 
+// Salvage takes the place of Finish after an error or an interruption, and waits for nothing. The round
+// has no values if nothing has been measured.
+func (b *Measurement) Salvage(ctx context.Context, number int) report.Round {
+	if b.Generated.MeasuredTime == 0 || b.Loaded.Counts.At <= b.Before.Counts.At || b.fetchArrivals() != nil {
+		return report.Round{}
+	}
+	b.Settled, _ = b.Testbed.Snapshot(ctx, child.DoCounts) // a system that has exited has no costs in the round
+	r := b.result(number)
+	MarkIncomplete(&r)
+	return r
+}
+
+// MarkIncomplete marks a round that has not waited for its sends, so that none of them counts as lost.
+func MarkIncomplete(r *report.Round) {
+	r.Incomplete = true
+	r.Values[report.UnderWay], r.Values[report.Lost] = r.Values[report.Lost], 0
+}
+
 // RunLoad runs the generator and takes a snapshot at both ends of the measurement.
 func (b *Measurement) RunLoad(ctx context.Context, notify func(report.Sample)) (err error) {
+	b.Generated = load.Result{} // of an earlier load
 	g, err := b.Testbed.StartLoad(ctx, b.Plan.Generator)
 	if err != nil {
 		return err
 	}
 	b.running, b.began = g, clock.Now()
 	length := b.Plan.Generator.Warmup + b.Plan.Generator.Duration
-	sampling := StartSampler(ctx, b.Testbed, length, g.Progress, notify)
+	sampling := StartSampler(ctx, b.Testbed, length, g.Progress, func(s report.Sample) {
+		b.Testbed.addRecentLatency(s)
+		notify(s)
+	})
 	defer func() { b.Timeline = sampling.Finish() }()
+	defer b.followReceiver(ctx)()
 	err = g.WaitWarm()
 	if err == nil {
 		b.Before, err = b.Testbed.Snapshot(ctx, child.DoMeasure)
@@ -181,26 +213,10 @@ func (b *Measurement) StopLoad(after time.Duration) bool {
 	return true
 }
 
-// drain waits until all accepted sends have arrived or none has for DrainWait. It then waits for
-// the system to become idle, which also catches late duplicates.
-func (b *Measurement) drain(ctx context.Context) error {
-	if err := b.Testbed.Drain(ctx, b.Generated.Accepted, b.Testbed.Options.DrainWait); err != nil {
-		return err
-	}
-	if err := b.Testbed.System.Settle(ctx, b.Testbed.Options.SettleWait); err != nil {
-		return err
-	}
-	if err := b.Testbed.Disk.Flush(); err != nil {
-		return err
-	}
-	var err error
-	b.Settled, err = b.Testbed.Snapshot(ctx, child.DoCounts)
-	return err
-}
-
-func (b *Measurement) result(arrivals target.Report) report.Round {
-	g := b.Generated
+func (b *Measurement) result(number int) report.Round {
+	g, arrivals := b.Generated, b.Arrivals
 	r := report.Round{
+		System: b.Plan.name(), Load: b.Plan.Load, Number: number, Overload: b.Plan.Overload,
 		Values: map[string]float64{
 			report.Accepted:      float64(g.Accepted),
 			report.Refused:       float64(g.Refused),
@@ -219,15 +235,22 @@ func (b *Measurement) result(arrivals target.Report) report.Round {
 	maps.Copy(r.Values, b.beside.Values)
 	maps.Copy(r.Latencies, b.beside.Latencies)
 	// These counts are usually zero, and are then omitted.
-	for name, count := range map[string]uint64{report.Unadvised: g.Unadvised, report.Unsent: g.Unsent, report.Repeated: g.Repeated} {
+	for name, count := range map[string]uint64{
+		report.Unadvised: g.Unadvised, report.Unsent: g.Unsent, report.Repeated: g.Repeated, report.Lookups: arrivals.Lookups,
+		report.Refused429: g.Refused429, report.Refused503: g.Refused503, report.FailedConnections: g.FailedConnections,
+	} {
 		if count > 0 {
 			r.Values[name] = float64(count)
 		}
 	}
-	if arrivals.Lookups > 0 {
-		r.Values[report.Lookups] = float64(arrivals.Lookups)
+	if g.LongestPause > 0 {
+		r.Values[report.LongestPause] = Millis(g.LongestPause)
+	}
+	if b.limitedPercent > 0 {
+		r.Values[report.LimitedShare] = b.limitedPercent
 	}
 	compareMarks(r.Values, g, arrivals)
+	b.separateFailures(r.Values)
 	b.fillCost(r.Values, float64(arrivals.Arrived-b.Before.Counts.Arrived))
 	b.fillFromMetrics(r.Values)
 	if b.Plan.Receiver.TLSTargets > 0 {
@@ -238,6 +261,8 @@ func (b *Measurement) result(arrivals target.Report) report.Round {
 	}
 	if !b.Plan.Generator.Rate.IsZero() {
 		r.Values[report.GeneratorLateMax] = Millis(g.LateMax)
+		r.Values[report.AskedRate] = PerSecond(g.Due, g.MeasuredTime)
+		r.Values[report.BusyShare] = 100 * float64(g.Queued) / float64(max(g.Due, 1))
 	}
 	return r
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"runtime"
 	"slices"
 	"strings"
@@ -20,6 +19,8 @@ import (
 var (
 	// ErrLost means that an accepted send did not arrive.
 	ErrLost = errors.New("bench: acknowledged sends did not arrive: see the warnings in the report")
+	// ErrAway means that the server at --url could not be reached for a part of the run.
+	ErrAway = errors.New("bench: connections to the server failed during the run: see the warnings in the report")
 	// ErrNothing means that a round had no accepted sends. The report gives the first failure.
 	ErrNothing = errors.New("bench: nothing was accepted in at least one round: see the first failure in the report")
 )
@@ -48,8 +49,11 @@ func Run(ctx context.Context, s Scenario, w io.Writer) error {
 	if writeErr := s.Common().write(r, w); writeErr != nil {
 		err = errors.Join(err, fmt.Errorf("bench: write the report: %w", writeErr))
 	}
-	if hasLosses(r) {
+	if hasAny(r, report.Lost) {
 		err = errors.Join(err, ErrLost)
+	}
+	if hasAny(r, report.FailedConnections) && r.Incomplete == "" {
+		err = errors.Join(err, ErrAway)
 	}
 	if hasEmptyRound(r) {
 		err = errors.Join(err, ErrNothing)
@@ -60,27 +64,15 @@ func Run(ctx context.Context, s Scenario, w io.Writer) error {
 func hasEmptyRound(r *report.Report) bool {
 	return slices.ContainsFunc(r.Rounds, func(round report.Round) bool {
 		accepted, known := round.Values[report.Accepted]
-		return known && accepted == 0
+		return known && accepted == 0 && !round.Incomplete
 	})
 }
 
 // errNeedsLinux is the error of Measure on other operating systems.
 var errNeedsLinux = errors.New("bench: cannot measure on " + runtime.GOOS + ", which has no /proc: run it on Linux, for instance in a container")
 
-// prepareDir creates dir, and checks that scenarios can create their own directories in it.
-func prepareDir(dir string) error {
-	if err := os.MkdirAll(dir, 0o755); err != nil {
-		return err
-	}
-	probe, err := os.MkdirTemp(dir, "bench-*")
-	if err != nil {
-		return err
-	}
-	return os.Remove(probe)
-}
-
-// Measure runs a scenario and returns the report. If only profiling fails, it returns both the
-// report and an error. It leaves the calling process with the scheduling policy SCHED_BATCH.
+// Measure runs a scenario and returns the report. After an error, it also returns the report if
+// anything has been measured. It leaves the calling process with the scheduling policy SCHED_BATCH.
 func Measure(ctx context.Context, sc Scenario) (_ *report.Report, err error) {
 	if runtime.GOOS != "linux" {
 		return nil, errNeedsLinux
@@ -89,8 +81,8 @@ func Measure(ctx context.Context, sc Scenario) (_ *report.Report, err error) {
 		return nil, err
 	}
 	o := sc.Common()
-	if err := prepareDir(o.Dir); err != nil {
-		return nil, fmt.Errorf("bench: create --dir: %w: name a writable directory on the disk to measure, such as /data in the image", err)
+	if err := o.prepareFiles(); err != nil {
+		return nil, err
 	}
 	if err := o.locateServer(ctx); err != nil {
 		return nil, err
@@ -113,6 +105,9 @@ func Measure(ctx context.Context, sc Scenario) (_ *report.Report, err error) {
 		Progress: &Progress{w: o.Progress, terminal: o.Terminal},
 	}
 	s.describeServer()
+	if o.Behaviour != "" {
+		s.AddSetting("receiver behaviour", o.Behaviour)
+	}
 	if len(o.EngineFlags) > 0 {
 		s.AddSetting("engine flags", strings.Join(o.EngineFlags, " "))
 	}
@@ -121,9 +116,22 @@ func Measure(ctx context.Context, sc Scenario) (_ *report.Report, err error) {
 	}
 	defer func() { err = errors.Join(err, s.removeStores()) }()
 	if err := sc.Execute(ctx, s); err != nil {
-		return nil, fmt.Errorf("bench: %s: %w", sc.Name(), err)
+		return s.incompleteReport(ctx, err), fmt.Errorf("bench: %s: %w", sc.Name(), err)
 	}
 	return s.Report, s.takeProfiles(ctx)
+}
+
+// incompleteReport returns the report of a run that cause has ended, or nil if it has no results.
+func (s *Session) incompleteReport(ctx context.Context, cause error) *report.Report {
+	r := s.Report
+	if len(r.Rounds)+len(r.Findings) == 0 {
+		return nil
+	}
+	r.Incomplete, _, _ = strings.Cut(cause.Error(), "\n")
+	if ctx.Err() != nil {
+		r.Incomplete = "it was interrupted"
+	}
+	return r
 }
 
 // durability describes the guarantee behind a 202 of the measured system.
@@ -139,33 +147,9 @@ func durability(o *Options) string {
 	return "none"
 }
 
-// hasLosses reports whether any round lost an accepted send.
-func hasLosses(r *report.Report) bool {
-	return slices.ContainsFunc(r.Rounds, func(r report.Round) bool { return r.Values[report.Lost] > 0 })
-}
-
-// write writes the report to w and to the files that the options name.
-func (o *Options) write(r *report.Report, w io.Writer) error {
-	text := r.WriteText
-	if o.JSON {
-		text = r.WriteJSON
-	}
-	err := text(w)
-	if o.Output != "" {
-		err = errors.Join(err, writeFile(o.Output, r.WriteJSON))
-	}
-	if o.HTML != "" {
-		err = errors.Join(err, writeFile(o.HTML, r.WriteHTML))
-	}
-	return err
-}
-
-func writeFile(path string, write func(io.Writer) error) error {
-	f, err := os.Create(path)
-	if err != nil {
-		return err
-	}
-	return errors.Join(write(f), f.Close())
+// hasAny reports whether a count is above zero in any round.
+func hasAny(r *report.Report, name string) bool {
+	return slices.ContainsFunc(r.Rounds, func(r report.Round) bool { return r.Values[name] > 0 })
 }
 
 // RunChild runs a child process of the benchmark in the given role until in is closed.

@@ -8,6 +8,7 @@ import (
 	"github.com/harepost/harepost/bench/internal/clock"
 	"github.com/harepost/harepost/bench/internal/load"
 	"github.com/harepost/harepost/bench/internal/system"
+	"github.com/harepost/harepost/bench/internal/target"
 	"github.com/harepost/harepost/bench/report"
 )
 
@@ -117,6 +118,15 @@ func (r *Sampler) sample(l Snapshot, latest load.Progress) report.Sample {
 	CopyGauges(s.Values, l.Metrics)
 	r.last, r.lastProgress = l, latest
 	return s
+}
+
+// addRecentLatency adds the latency of the arrivals since the last call to a sample.
+func (s *Testbed) addRecentLatency(sample report.Sample) {
+	var recent report.Distribution
+	if err := s.Receiver.Call(child.Request{Do: child.DoRecent, Reader: target.OwnSamples}, &recent); err == nil && recent.Count > 0 {
+		sample.Values[report.RecentP99], _ = recent.At(99)
+		sample.Values[report.RecentMax] = recent.MaxMS
+	}
 }
 
 // CopyGauges copies the gauges that a report needs from a system's metrics to values.

@@ -58,22 +58,14 @@ const (
 	lookupWait = 30 * time.Second
 )
 
-// explainMissing asks the server at --url about the accepted sends that have not arrived, and adds
+// explainMissing asks the server about the accepted sends that have not arrived, and adds
 // their states to the round. A server that cannot be asked is no error: the round has the reason.
 func (b *Measurement) explainMissing(ctx context.Context, r *report.Round) error {
-	missing := int(r.Values[report.Lost])
-	if b.Plan.System != report.Server || missing == 0 {
+	if !b.Testbed.keepsReceipts() || r.Values[report.Lost] == 0 {
 		return nil
 	}
 	b.progress.Line("asking the server about the sends that have not arrived")
-	step, passed := (missing+maxLookups-1)/maxLookups, 0
-	sample, err := load.ReadReceipts(b.Testbed.receiptsPath(), func(sequence uint32) bool {
-		if b.Arrivals.Seen.Has(sequence) {
-			return false
-		}
-		passed++
-		return passed%step == 0
-	})
+	sample, err := b.sampleMissing()
 	if err != nil {
 		return err
 	}
@@ -95,6 +87,19 @@ func (b *Measurement) explainMissing(ctx context.Context, r *report.Round) error
 		}
 	}
 	return ctx.Err()
+}
+
+// sampleMissing returns an even sample of the accepted sends that have not arrived. There must be one.
+func (b *Measurement) sampleMissing() ([]load.Receipt, error) {
+	missing := int(b.Generated.AcceptedMarks.CountMissing(b.Arrivals.Seen))
+	step, passed := (missing+maxLookups-1)/maxLookups, 0
+	return load.ReadReceipts(b.Testbed.receiptsPath(), func(sequence uint32) bool {
+		if b.Arrivals.Seen.Has(sequence) {
+			return false
+		}
+		passed++
+		return passed%step == 0
+	})
 }
 
 // lookUp returns the states of sends by sequence number. cause is an error that the server has

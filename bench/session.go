@@ -80,10 +80,12 @@ func inOrder[T any](plans []T, number int) []T {
 // MeasureRound measures one round and adds it to the report.
 func (s *Session) MeasureRound(ctx context.Context, p Plan, number int) error {
 	r, err := s.measure(ctx, p, number)
+	if r.Values != nil {
+		s.AddRound(r)
+	}
 	if err != nil {
 		return fmt.Errorf("%s, %s, round %d: %w", p.name(), p.Load, number, err)
 	}
-	s.AddRound(r)
 	if !slices.ContainsFunc(s.profiled, func(known Plan) bool { return known.System == p.System }) {
 		s.profiled = append(s.profiled, p)
 	}

@@ -158,6 +158,7 @@ func (s *Testbed) StartLoad(ctx context.Context, o load.Options) (*child.Generat
 	o.URL, o.Direct = s.System.URL, s.System.Name == report.Direct
 	if o.Direct {
 		o.Batch, o.Repeat, o.OrderingKeys = 0, 0, 0
+		o.Timeout = s.Options.baselineTimeout()
 	}
 	o.CA = string(s.Options.CA)
 	if len(o.Keys) == 0 {
@@ -167,13 +168,21 @@ func (s *Testbed) StartLoad(ctx context.Context, o load.Options) (*child.Generat
 		o.Targets = s.Targets
 	}
 	if s.System.Name == report.Server {
+		o.AwayWait = s.Options.AwayWait
+	}
+	if s.keepsReceipts() {
 		o.Receipts = s.receiptsPath()
 	}
 	SetDefault(&o.Run, s.Run)
 	return child.StartGenerator(ctx, s.Options.Child, o)
 }
 
-// receiptsPath returns the file with the ids of all sends that the server at --url has accepted.
+// keepsReceipts reports whether a send can be missing without being lost, so that the server must be asked.
+func (s *Testbed) keepsReceipts() bool {
+	return s.System.Name == report.Server || s.Options.Behaviour != "" && !report.IsBaseline(s.System.Name)
+}
+
+// receiptsPath returns the file with the ids of all sends that the server has accepted.
 func (s *Testbed) receiptsPath() string { return filepath.Join(s.dir, "receipts") }
 
 // API returns a client of the system with its first key. The caller must close it.
@@ -234,22 +243,6 @@ func (s *Testbed) WithReceiver(ctx context.Context, o target.Options) (*Testbed,
 	}
 	own.Targets = ready.Targets
 	return &own, nil
-}
-
-// Drain waits for the given number of arrivals, giving up after wait without progress.
-func (s *Testbed) Drain(ctx context.Context, arrivals uint64, wait time.Duration) error {
-	last, err := s.Counts()
-	progress := last.At
-	for err == nil && last.Arrived < arrivals && last.At.Sub(progress) < wait {
-		if err := clock.Sleep(ctx, 20*time.Millisecond); err != nil {
-			return err
-		}
-		before := last.Arrived
-		if last, err = s.Counts(); last.Arrived > before {
-			progress = last.At
-		}
-	}
-	return err
 }
 
 // startSystem starts the requested system with its data in dir.

@@ -13,6 +13,8 @@ type Group struct {
 	Rounds int    `json:"rounds"`
 	// Values is keyed by metric name, or by a percentile name such as arrival_p99_ms.
 	Values map[string]Range `json:"values"`
+	// Latencies cover the sends of all rounds, whereas Values has the medians of the rounds.
+	Latencies map[string]Distribution `json:"latencies,omitempty"`
 }
 
 // A Ratio compares a system with a baseline under the same load. Rounds with the same number ran
@@ -30,7 +32,7 @@ type Ratio struct {
 }
 
 // The percentiles of a latency that tables show.
-var tablePercents = []float64{50, 90, 99, 99.9}
+var tablePercents = []float64{50, 90, 99, 99.9, 100}
 
 // A measure is a metric or a latency percentile.
 type measure struct {
@@ -42,7 +44,7 @@ type measure struct {
 func percentile(latency string, percent float64) measure {
 	name := latency + "_" + percentText(percent) + "_ms"
 	title := latency + " " + percentText(percent)
-	return measure{Metric{name, title, "ms", Lower, true}, latency, percent}
+	return measure{Metric{name, title, "ms", Lower, percent < 100}, latency, percent}
 }
 
 // of returns the measure's value in a round, and whether the round has one.
@@ -51,12 +53,7 @@ func (m measure) of(r Round) (float64, bool) {
 		v, ok := r.Values[m.Name]
 		return v, ok && finite(v)
 	}
-	for _, q := range r.Latencies[m.latency].Quantiles {
-		if q.Percent == m.percent {
-			return q.MS, finite(q.MS)
-		}
-	}
-	return 0, false
+	return r.Latencies[m.latency].At(m.percent)
 }
 
 // over returns the measure's values in the rounds that have one.
@@ -145,7 +142,7 @@ func (r *Report) cells() map[cell][]Round {
 
 // Groups returns the medians and ranges by load and system, in order of first appearance.
 func (r *Report) Groups() []Group {
-	cells, measures := r.cells(), r.measures()
+	cells, measures, latencies := r.cells(), r.measures(), r.latencyNames()
 	var groups []Group
 	for _, load := range r.loads() {
 		for _, system := range r.systems() {
@@ -153,7 +150,12 @@ func (r *Report) Groups() []Group {
 			if len(rounds) == 0 {
 				continue
 			}
-			g := Group{System: system, Load: load, Rounds: len(rounds), Values: map[string]Range{}}
+			g := Group{System: system, Load: load, Rounds: len(rounds), Values: map[string]Range{}, Latencies: map[string]Distribution{}}
+			for _, name := range latencies {
+				if d := Pool(rounds, name); d.Count > 0 {
+					g.Latencies[name] = d
+				}
+			}
 			for _, m := range measures {
 				if values := m.over(rounds); len(values) > 0 {
 					g.Values[m.Name] = rangeOf(values)

@@ -20,6 +20,8 @@ var page = template.Must(template.New("page").Funcs(template.FuncMap{
 // pageData is the input of the template.
 type pageData struct {
 	Title    string
+	Summary  []card
+	Systems  []fact
 	Command  string
 	Facts    []fact
 	Warnings []string
@@ -32,12 +34,12 @@ type pageData struct {
 }
 
 // A card is a headline figure at the top of the page.
-type card struct{ Name, Value, Range string }
+type card struct{ Name, Value, Detail string }
 
 // WriteHTML writes the report as a self-contained page without scripts.
 func (r *Report) WriteHTML(w io.Writer) error {
 	data := pageData{
-		Title:    r.title(),
+		Systems:  r.explainSystems(),
 		Facts:    r.facts(),
 		Warnings: r.Warnings(),
 		Findings: r.cards(),
@@ -47,6 +49,7 @@ func (r *Report) WriteHTML(w io.Writer) error {
 		Notes:    append(r.intervals(), r.Notes...),
 		Remarks:  r.remarks(),
 	}
+	data.Title, data.Summary = r.summary()
 	if len(r.Command) > 0 {
 		data.Command = commandLine(r.Command)
 	}

@@ -19,12 +19,19 @@ const (
 func (r *Report) WriteJSON(w io.Writer) error {
 	clean := r.finite()
 	clean.Format = FormatVersion
+	groups := clean.Groups()
+	for _, round := range clean.Rounds {
+		for name, d := range round.Latencies {
+			d.Buckets = nil // they would take megabytes
+			round.Latencies[name] = d
+		}
+	}
 	err := json.NewEncoder(w).Encode(struct {
 		*Report
 		Groups []Group  `json:"groups"`
 		Ratios []Ratio  `json:"ratios"`
 		Warns  []string `json:"warnings,omitempty"`
-	}{clean, clean.Groups(), clean.Ratios(), clean.Warnings()})
+	}{clean, groups, clean.Ratios(), clean.Warnings()})
 	if err != nil {
 		return fmt.Errorf("report: write as JSON: %w", err)
 	}

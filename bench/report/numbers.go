@@ -146,7 +146,10 @@ func group(digits string) string {
 	return sign + whole
 }
 
-// percentText formats a percentile as p50, p99 or p99.9.
+// percentText formats a percentile as p50, p99.9 or max.
 func percentText(percent float64) string {
+	if percent == 100 {
+		return "max"
+	}
 	return "p" + strconv.FormatFloat(percent, 'f', -1, 64)
 }

@@ -31,10 +31,11 @@ func (r *Report) sections() []section {
 	add("By system", "Bars are medians, lines span the minimum to the maximum, dots are the rounds.", r.barPlots())
 	for _, axis := range r.axes() {
 		over := cmp.Or(axis, "load")
-		add("Over "+over, "Lines are medians, bands span the minimum to the maximum.", r.loadPlots(axis))
-		add("Latency over "+over, "One plot for each percentile, all on the same scale.", r.latencyPlots(axis))
+		groups := slices.DeleteFunc(r.shownGroups(), func(g Group) bool { return g.Load.Axis != axis || !finite(g.Load.Value) })
+		add("Over "+over, "Lines are medians, bands span the minimum to the maximum.", r.loadPlots(axis, groups))
+		add("Latency over "+over, "Lines cover the sends of all rounds, bands span the rounds. A latency's plots share one scale.", r.latencyPlots(axis, groups))
 	}
-	add("Latency by percentile", "Lines are medians. Each step to the right is ten times rarer."+r.omittedLoads(maxQuantileLoads), r.quantilePlots())
+	add("Latency by percentile", "Lines cover the sends of all rounds. Each step to the right is ten times rarer."+r.omittedLoads(maxQuantileLoads), r.quantilePlots())
 	add("Over time", "A line for each round, since its load began."+r.omittedLoads(maxTimelineLoads), r.timelinePlots())
 	for i := range out {
 		for j := range out[i].Plots {
@@ -134,41 +135,41 @@ func (r *Report) axes() []string {
 // loadMetrics are the metrics that get a line plot over the load.
 var loadMetrics = []string{DeliveredRate, AcceptedRate, CPU, PeakRSS, HeapBytes, WrittenPerByte, EntriesPerSync, DrainTime}
 
-func (r *Report) loadPlots(axis string) []plot {
+func (r *Report) loadPlots(axis string, groups []Group) []plot {
 	var plots []plot
 	for _, m := range r.measures() {
 		if m.latency != "" || !slices.Contains(loadMetrics, m.Name) {
 			continue
 		}
-		values := r.valuesOver(axis, m)
+		values := valuesOver(groups, m)
 		if low, high := bounds(values); low != 0 || high != 0 {
-			plots = append(plots, r.loadPlot(axis, m, values))
+			plots = append(plots, r.loadPlot(axis, groups, m, values))
 		}
 	}
 	return plots
 }
 
-func (r *Report) latencyPlots(axis string) []plot {
+func (r *Report) latencyPlots(axis string, groups []Group) []plot {
 	var plots []plot
 	shared := map[string][]float64{} // the values of all percentiles of a latency
 	for _, m := range r.measures() {
 		if m.latency != "" {
-			shared[m.latency] = append(shared[m.latency], r.valuesOver(axis, m)...)
+			shared[m.latency] = append(shared[m.latency], valuesOver(groups, m)...)
 		}
 	}
 	for _, m := range r.measures() {
-		if m.latency != "" && len(r.valuesOver(axis, m)) > 0 {
-			plots = append(plots, r.loadPlot(axis, m, shared[m.latency]))
+		if m.latency != "" && len(valuesOver(groups, m)) > 0 {
+			plots = append(plots, r.loadPlot(axis, groups, m, shared[m.latency]))
 		}
 	}
 	return plots
 }
 
-// valuesOver returns the minimum, median and maximum of every group on an axis.
-func (r *Report) valuesOver(axis string, m measure) []float64 {
+// valuesOver returns the minimum, median and maximum of every group.
+func valuesOver(groups []Group, m measure) []float64 {
 	var values []float64
-	for _, g := range r.Groups() {
-		if v, ok := g.Values[m.Name]; ok && g.Load.Axis == axis {
+	for _, g := range groups {
+		if v, ok := g.Values[m.Name]; ok {
 			values = append(values, v.Min, v.Median, v.Max)
 		}
 	}
@@ -176,13 +177,12 @@ func (r *Report) valuesOver(axis string, m measure) []float64 {
 }
 
 // loadPlot draws a measure of every system over the values of a load's axis.
-func (r *Report) loadPlot(axis string, m measure, values []float64) plot {
+func (r *Report) loadPlot(axis string, groups []Group, m measure, values []float64) plot {
 	p := newPlot(m.Title)
 	var s scale
 	p.Y, s = valueAxis(m.Title, m.Unit, values, m.latency != "", yFrom, yTo)
 	var xs []float64
 	unit := ""
-	groups := slices.DeleteFunc(r.Groups(), func(g Group) bool { return g.Load.Axis != axis || !finite(g.Load.Value) })
 	for _, g := range groups {
 		xs = append(xs, g.Load.Value)
 		unit = g.Load.Unit

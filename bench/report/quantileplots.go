@@ -39,7 +39,7 @@ func (r *Report) latencyNames() []string {
 	return slices.Sorted(maps.Keys(names))
 }
 
-// quantilePoints returns the median and range of each percentile over the rounds.
+// quantilePoints returns each percentile over the sends of all rounds, with the range of the rounds.
 func quantilePoints(name string, rounds []Round) []point {
 	values := map[float64][]float64{}
 	for _, round := range rounds {
@@ -50,8 +50,12 @@ func quantilePoints(name string, rounds []Round) []point {
 		}
 	}
 	var points []point
+	all := Pool(rounds, name)
 	for _, percent := range slices.Sorted(maps.Keys(values)) {
 		v := rangeOf(values[percent])
+		if ms, ok := all.At(percent); ok {
+			v.Median = ms
+		}
 		points = append(points, point{nines(percent), v.Median, v.Min, v.Max, percentText(percent)})
 	}
 	return points

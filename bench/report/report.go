@@ -33,6 +33,8 @@ type Report struct {
 	Quick    bool      `json:"quick"` // run with --quick, as a smoke test
 	Started  time.Time `json:"started"`
 	Command  []string  `json:"command"` // as it was typed
+	// Incomplete is the reason why the run ended early, if it did.
+	Incomplete string `json:"incomplete,omitempty"`
 
 	Versions Versions `json:"versions"`
 	// Against is the other build that was measured, if any.
@@ -115,6 +117,9 @@ type Round struct {
 	Latencies map[string]Distribution `json:"latencies,omitempty"` // by name: "answer", "arrival", …
 	Timeline  []Sample                `json:"timeline,omitempty"`  // in order of time
 
+	Incomplete bool `json:"incomplete,omitempty"` // the run ended during this round
+	Overload   bool `json:"overload,omitempty"`   // the scenario overloads the system on purpose
+
 	// FirstFailure is the error of the first failed request, if any.
 	FirstFailure string `json:"first_failure,omitempty"`
 	// MissingCause is an error that the server has recorded for a missing send, or the reason why the
@@ -128,6 +133,8 @@ type Distribution struct {
 	MeanMS    float64    `json:"mean_ms"`
 	MaxMS     float64    `json:"max_ms"`
 	Quantiles []Quantile `json:"quantiles"` // ascending; at least 50, 90, 99 and 99.9
+	// Buckets are the histogram itself, which [Pool] needs. A report's JSON omits them.
+	Buckets []Bucket `json:"buckets,omitempty"`
 }
 
 // A Quantile is the value that Percent of a distribution do not exceed.
@@ -218,6 +225,20 @@ const (
 	ReceiverCPU      = "receiver_cpu_us_per_delivery"
 	BesideP99        = "beside_arrival_p99_ms" // for another flow through the same engine
 
+	Refused429        = "refused_429"
+	Refused503        = "refused_503"
+	AskedRate         = "asked_per_second"             // due in an open loop, after the warm-up
+	BusyShare         = "connections_busy_percent"     // of those sends, which found no free connection
+	FailedConnections = "failed_connections"           // to the server at --url
+	LongestPause      = "longest_pause_ms"             // in which the server at --url accepted nothing
+	UnderWay          = "under_way"                    // accepted, and not yet arrived when the run ended early
+	FailedAtReceiver  = "failed_at_receiver"           // accepted, and failed permanently by --receiver-behaviour
+	LimitedShare      = "at_destination_limit_percent" // of the time, with --receiver-behaviour
+
+	// The latencies of the sends that have arrived since the previous sample.
+	RecentP99 = "arrival_p99_ms"
+	RecentMax = "arrival_max_ms"
+
 	// The states that a server at --url reports for the sends of Lost, or for a sample of them.
 	MissingPending = "missing_pending"
 	MissingFailed  = "missing_failed"  // no further attempt will be made
@@ -229,6 +250,9 @@ var Metrics = []Metric{
 	{HighestRate, "highest rate/s", "", Higher, true},
 	{DeliveredRate, "delivered/s", "", Higher, true},
 	{AcceptedRate, "accepted/s", "", Higher, true},
+	{RecentP99, "arrival latency, p99", "ms", Lower, false},
+	{RecentMax, "arrival latency, max", "ms", Lower, false},
+	{AskedRate, "asked for/s", "", Neither, false},
 	{AttemptRate, "attempts/s", "", Neither, false},
 	{RefusedRate, "refused by the receiver/s", "", Lower, false},
 	{BesideP99, "arrival p99 of the other host", "ms", Lower, false},
@@ -245,12 +269,20 @@ var Metrics = []Metric{
 	{DrainTime, "drain", "ms", Lower, false},
 	{Accepted, "accepted", "", Neither, false},
 	{Refused, "refused", "", Neither, false},
+	{Refused429, "refused with 429", "", Neither, false},
+	{Refused503, "refused with 503", "", Neither, false},
 	{Failed, "failed", "", Lower, false},
+	{FailedConnections, "failed connections", "", Lower, false},
+	{LongestPause, "longest time without a 202", "ms", Lower, false},
+	{BusyShare, "waited for a connection", "%", Neither, false},
+	{LimitedShare, "time at a destination's limit", "%", Neither, false},
 	{Unadvised, "refused without Retry-After", "", Lower, false},
 	{Unsent, "due, never sent", "", Lower, false},
 	{Repeated, "repeated keys", "", Neither, false},
 	{Arrived, "arrived", "", Neither, false},
 	{Lost, "lost", "", Lower, false},
+	{UnderWay, "still under way", "", Neither, false},
+	{FailedAtReceiver, "failed at the receiver", "", Neither, false},
 	{MissingPending, "missing, pending", "", Lower, false},
 	{MissingFailed, "missing, failed", "", Lower, false},
 	{MissingUnknown, "missing, unknown", "", Lower, false},

@@ -358,3 +358,18 @@ func TestLoadOfOneIsSingular(t *testing.T) {
 		}
 	}
 }
+
+func TestReportOfAnEarlierReleaseIsCompared(t *testing.T) {
+	f, err := os.Open("testdata/release-0.8.0.json")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer f.Close()
+	earlier, err := Read(f)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if c, err := Compare(earlier, sampleThroughput(1)); err != nil || len(c.Values) == 0 {
+		t.Errorf("%v, with %+v", err, c)
+	}
+}

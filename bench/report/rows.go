@@ -25,11 +25,21 @@ func (r row) minor() bool {
 
 // rows returns the rows of each load: its groups, followed by their ratios.
 func (r *Report) rows() map[Load][]row {
-	rows := map[Load][]row{}
-	for _, g := range r.Groups() {
+	rows, shown := map[Load][]row{}, map[cell]map[string]Range{}
+	for _, g := range r.shownGroups() {
+		shown[cell{g.System, g.Load}] = g.Values
 		rows[g.Load] = append(rows[g.Load], row{g.Load, g.System, g.Rounds, g.Values, false})
 	}
+	measures := r.measures()
 	for _, of := range r.Ratios() {
+		if slices.ContainsFunc(measures, func(m measure) bool { return m.Name == of.Metric && m.latency != "" }) {
+			// A median of the rounds would contradict the percentiles that the table shows.
+			own, other := shown[cell{of.System, of.Load}][of.Metric].Median, shown[cell{of.Against, of.Load}][of.Metric].Median
+			of.Ratio.Median = own / other
+			if of.Added != nil {
+				of.Added.Median = own - other
+			}
+		}
 		ratio := row{load: of.Load, label: of.System + " / " + of.Against, plain: true}
 		rows[of.Load] = addTo(rows[of.Load], ratio, of.Metric, of.Ratio)
 		if of.Added != nil {
@@ -80,31 +90,50 @@ var alwaysShown = map[string]bool{Lost: true, Duplicates: true}
 
 // textTitles selects the columns of the text report. The HTML and JSON reports have all measures.
 var textTitles = map[string]string{
-	DeliveredRate: "delivered/s", CPU: "CPU/delivery", arrivalP50: "p50", arrivalP99: "p99", PeakRSS: "peak RSS", Lost: "lost",
-	StartTime: "ready after",
+	DeliveredRate: "delivered/s", AcceptedRate: "accepted/s", CPU: "CPU/delivery", PeakRSS: "peak RSS", Lost: "lost",
+	FailedAtReceiver: "failed", StartTime: "ready after",
 }
 
 // textTable returns the text table for rows. A terse table has a load column and no ranges.
 func (r *Report) textTable(rows []row, terse bool) table {
+	rows = slices.DeleteFunc(slices.Clone(rows), func(r row) bool { return strings.HasSuffix(r.label, " - "+Direct) }) // it has only latencies
 	var t table
 	if terse {
 		t.labels = append(t.labels, loadColumn(rows))
 	}
-	system := column{title: "system"}
-	for _, row := range rows {
-		system.cells = append(system.cells, row.label)
-	}
-	t.labels = append(t.labels, system)
+	t.labels = append(t.labels, systemColumn(rows))
 	for _, m := range r.measures() {
 		title, shown := textTitles[m.Name]
 		if m.Name != Lost { // its title depends on the rounds
 			m.Title = title
 		}
-		if c, ok := measureColumn(m, rows, terse || m.Name != DeliveredRate && m.Name != CPU && m.Name != StartTime); ok && shown {
+		if c, ok := measureColumn(m, rows, terse || m.Name == AcceptedRate || m.Name == PeakRSS); ok && shown {
 			t.columns = append(t.columns, c)
 		}
 	}
 	return t
+}
+
+// latencyTable returns the text table of one latency, for the rows that have it.
+func latencyTable(rows []row, latency string) table {
+	rows = slices.DeleteFunc(slices.Clone(rows), func(r row) bool { return r.values[percentile(latency, 50).Name].Rounds == 0 })
+	t := table{labels: []column{loadColumn(rows), systemColumn(rows)}}
+	for _, percent := range []float64{50, 99, 99.9, 100} {
+		m := percentile(latency, percent)
+		m.Title = percentText(percent)
+		if c, ok := measureColumn(m, rows, true); ok {
+			t.columns = append(t.columns, c)
+		}
+	}
+	return t
+}
+
+func systemColumn(rows []row) column {
+	c := column{title: "system"}
+	for _, row := range rows {
+		c.cells = append(c.cells, row.label)
+	}
+	return c
 }
 
 // loadColumn names each load once, on the first of its rows.

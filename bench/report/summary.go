@@ -2,39 +2,71 @@ package report
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 )
 
-// Keys of Group.Values for the latency from send to arrival.
-const (
-	arrivalP50 = "arrival_p50_ms"
-	arrivalP99 = "arrival_p99_ms"
-)
+// latencyTitles has the latencies of the summary, each with the words that follow "latency".
+var latencyTitles = map[string]string{"answer": "to the 202", "arrival": "to the arrival"}
 
-// writeSummary writes the title and the three main results: rate, latency and CPU.
-func (r *Report) writeSummary(b *strings.Builder) {
+// summary returns the title and the main results, with which both the text and the page begin.
+func (r *Report) summary() (title string, cards []card) {
 	g, ok := r.mainGroup()
 	if !ok {
-		b.WriteString(r.title() + "\n")
-		return
+		return r.title(), nil
 	}
-	latency, cpu := "not measured", "not measured"
-	if p50, ok := g.Values[arrivalP50]; ok {
-		latency = fmt.Sprintf("%s from send to arrival at the median, %s at p99", quantity(p50.Median, "ms"), quantity(g.Values[arrivalP99].Median, "ms"))
+	if rate, ok := g.Values[AcceptedRate]; ok {
+		cards = append(cards, card{"rate", number(rate.Median), "sends accepted a second"})
 	}
+	cards = append(cards, card{"rate", number(g.Values[DeliveredRate].Median), "deliveries a second"})
+	for _, name := range r.latencyNames() {
+		at := func(percent float64) string { return quantity(g.Values[percentile(name, percent).Name].Median, "ms") }
+		if words, ok := latencyTitles[name]; ok && g.Values[percentile(name, 99).Name].Max > 0 {
+			cards = append(cards, card{"latency", at(99), fmt.Sprintf("%s at p99; p50 %s, p99.9 %s, max %s", words, at(50), at(99.9), at(100))})
+		}
+	}
+	lost, _ := r.losses()
+	detail := "accepted sends, in the whole run"
+	if rest := r.total(Lost) - lost + r.total(UnderWay); rest > 0 {
+		detail += "; " + quantity(rest, "") + " others had not arrived at its end"
+	}
+	cards = append(cards, card{"lost", quantity(lost, ""), detail})
 	if us, ok := g.Values[CPU]; ok {
-		cpu = number(us.Median/1000) + " cores for each 1,000 deliveries a second"
+		cards = append(cards, card{"CPU", number(us.Median / 1000), "cores for each 1,000 deliveries a second"})
 	}
-	fmt.Fprintf(b, "%s: %s, %s\n\n", r.title(), g.System, g.Load)
-	wrap(b, "rate", number(g.Values[DeliveredRate].Median)+" deliveries a second")
-	wrap(b, "latency", latency)
-	wrap(b, "CPU", cpu)
+	return fmt.Sprintf("%s: %s, %s", r.title(), g.System, g.Load), cards
+}
+
+func (r *Report) writeSummary(b *strings.Builder) {
+	title, cards := r.summary()
+	b.WriteString(title + "\n")
+	for i, c := range cards {
+		if i == 0 {
+			b.WriteByte('\n')
+		} else if c.Name == cards[i-1].Name {
+			c.Name = ""
+		}
+		wrap(b, c.Name, c.Value+" "+c.Detail)
+	}
+}
+
+// explainSystems returns a line about each system in the report.
+func (r *Report) explainSystems() []fact {
+	return slices.DeleteFunc([]fact{
+		{Engine, "one Harepost server, which the benchmark has started"},
+		{Cluster, "three Harepost nodes on this machine"},
+		{Server, "the running server at --url"},
+		{Against, "a baseline: the other build of Harepost, from --against"},
+		{LogOnly, "a baseline that only syncs each request to a file and forwards it: the least that a durable system does"},
+		{Forwarder, "a baseline that forwards each request and stores nothing: the cost of HTTP alone"},
+		{Direct, "a baseline without a server: the generator posts straight to the receiver"},
+	}, func(f fact) bool { return !slices.Contains(r.systems(), f.Name) })
 }
 
 // mainGroup selects the group to summarise: the first load with deliveries of the system under
 // test. If the loads are connection counts or batch sizes, it selects the fastest of them.
 func (r *Report) mainGroup() (best Group, ok bool) {
-	groups := r.Groups()
+	groups := r.shownGroups()
 	for _, system := range append([]string{Cluster, Engine, Server}, r.systems()...) {
 		for _, g := range groups {
 			rate, measured := g.Values[DeliveredRate]

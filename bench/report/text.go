@@ -12,13 +12,19 @@ import (
 // manyLoads is the number of loads from which one table replaces the tables per load.
 const manyLoads = 4
 
-// WriteText writes a short report for a terminal: three summary lines, warnings, the main columns
+// WriteText writes a short report for a terminal: the summary, warnings, the main columns
 // of each load, the findings, and the conditions of the run.
 func (r *Report) WriteText(w io.Writer) error {
 	var b strings.Builder
 	r.writeSummary(&b)
 	wrapAll(&b, "WARNING", r.Warnings())
 	r.writeTables(&b)
+	for i, f := range r.explainSystems() {
+		if i == 0 {
+			b.WriteByte('\n')
+		}
+		wrap(&b, f.Name, f.Text)
+	}
 	if lines := r.intervals(); len(lines) > 0 {
 		b.WriteString("\nmedian ratios\n  " + strings.Join(lines, "\n  ") + "\n")
 	}
@@ -86,6 +92,9 @@ func (r *Report) title() string {
 	if r.Quick {
 		title += " (quick)"
 	}
+	if r.Incomplete != "" {
+		title += " (incomplete)"
+	}
 	return title
 }
 
@@ -131,25 +140,24 @@ func commandLine(args []string) string {
 }
 
 func (r *Report) writeTables(b *strings.Builder) {
-	loads := r.loads()
-	if len(loads) == 0 {
-		return
-	}
-	of, legend := r.rows(), ""
-	if slices.ContainsFunc(r.Rounds, func(round Round) bool { return len(round.Latencies) > 0 }) {
-		legend = "; latency from send to arrival"
-	}
-	if len(loads) < manyLoads {
-		for _, load := range loads {
-			fmt.Fprintf(b, "\n%s; %s%s\n", load, caption(of[load]), legend)
-			r.textTable(slices.DeleteFunc(of[load], row.minor), false).write(b)
-		}
-		return
-	}
-	var rows []row
+	loads, of := r.loads(), r.rows()
+	var all []row
 	for _, load := range loads {
-		rows = append(rows, slices.DeleteFunc(of[load], row.minor)...)
+		rows := slices.DeleteFunc(of[load], row.minor)
+		all = append(all, rows...)
+		if len(loads) < manyLoads {
+			fmt.Fprintf(b, "\n%s; %s\n", load, caption(rows))
+			r.textTable(rows, false).write(b)
+		}
 	}
-	fmt.Fprintf(b, "\n%s; medians%s\n", plural(len(loads), "load"), legend)
-	r.textTable(rows, true).write(b)
+	if len(loads) >= manyLoads {
+		fmt.Fprintf(b, "\n%s; medians\n", plural(len(loads), "load"))
+		r.textTable(all, true).write(b)
+	}
+	for _, name := range r.latencyNames() {
+		if t := latencyTable(all, name); len(t.columns) > 0 {
+			fmt.Fprintf(b, "\nlatency %s; over all rounds\n", cmp.Or(latencyTitles[name], "of "+name))
+			t.write(b)
+		}
+	}
 }

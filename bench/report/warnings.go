@@ -26,6 +26,10 @@ var inMemory = map[string]bool{"tmpfs": true, "ramfs": true}
 // Warnings returns reasons to distrust the results, the most serious first.
 func (r *Report) Warnings() []string {
 	out := r.lossWarnings()
+	if r.Incomplete != "" {
+		out = append(out, "THE RUN IS INCOMPLETE: "+r.Incomplete)
+	}
+	out = append(out, r.loadWarnings()...)
 	if len(r.Rounds) == 0 {
 		out = append(out, "nothing was measured")
 	}
@@ -56,10 +60,9 @@ func (r *Report) Warnings() []string {
 	return out
 }
 
-// lossWarnings warns of the accepted sends that did not arrive. Where a server was asked about them,
-// only the unknown sends count as lost.
-func (r *Report) lossWarnings() (out []string) {
-	var lost, missing float64
+// losses counts the accepted sends that did not arrive. Where a server was asked about them, all count
+// as missing, and only the unknown sends as lost.
+func (r *Report) losses() (lost, missing float64) {
 	for _, round := range r.Rounds {
 		if round.ExplainsMissing() {
 			missing += round.Values[Lost]
@@ -68,6 +71,12 @@ func (r *Report) lossWarnings() (out []string) {
 			lost += round.Values[Lost]
 		}
 	}
+	return lost, missing
+}
+
+// lossWarnings warns of the accepted sends that did not arrive.
+func (r *Report) lossWarnings() (out []string) {
+	lost, missing := r.losses()
 	pending, failed, unknown := r.total(MissingPending), r.total(MissingFailed), r.total(MissingUnknown)
 	asked := pending + failed + unknown
 	if lost > 0 {
@@ -137,6 +146,9 @@ func (r *Report) remarks() []string {
 
 func (round Round) remark() string {
 	var parts []string
+	if round.Incomplete {
+		parts = append(parts, "ended early")
+	}
 	add := func(name, words string) {
 		if v := round.Values[name]; v > 0 {
 			parts = append(parts, quantity(v, "")+" "+words)
@@ -147,8 +159,10 @@ func (round Round) remark() string {
 	} else {
 		add(Lost, "LOST")
 	}
-	add(Refused, "refused")
-	add(Failed, "failed")
+	add(UnderWay, "still under way")
+	add(FailedAtReceiver, "failed permanently at the receiver")
+	add(Refused, "refused"+refusalStatuses(round.Values[Refused429], round.Values[Refused503]))
+	add(Failed, "failed and not accepted")
 	add(Duplicates, "duplicates")
 	add(Unacknowledged, "arrived without a 202")
 	add(Strangers, "unknown requests")

@@ -27,6 +27,24 @@ func TestWarnings(t *testing.T) {
 	check("LOST: 2\n5 acknowledged sends did not arrive. The server was asked about 5: 3 pending, 0 failed, 2 unknown", asked(3, 2))
 	check("LOST: at least 2", asked(1, 2))
 	check("could not be asked", asked(0, 0))
+	with := func(overload bool, values map[string]float64) func(*Report) {
+		return func(r *Report) {
+			for i := range r.Rounds {
+				r.Rounds[i].Overload = overload
+				maps.Copy(r.Rounds[i].Values, values)
+			}
+		}
+	}
+	check("only 75.0 of the 200 sends a second that were asked for were accepted\n", with(false, map[string]float64{AskedRate: 200, AcceptedRate: 75}))
+	check("raise --connections", with(false, map[string]float64{AskedRate: 200, AcceptedRate: 75, BusyShare: 99}))
+	check("", with(false, map[string]float64{AskedRate: 200, AcceptedRate: 195, LongestPause: 40, LimitedShare: 20}))
+	check("", with(false, map[string]float64{AskedRate: 1, AcceptedRate: 0.9, Accepted: 12}))
+	check("15 of the sends were refused (5 with 429, 10 with 503)", with(false, map[string]float64{Refused: 3, Refused429: 1, Refused503: 2}))
+	check("", with(true, map[string]float64{AskedRate: 200, AcceptedRate: 75, Refused: 3, Refused503: 3}))
+	check("nothing was accepted for 2,000 ms; every accepted send has arrived", with(false, map[string]float64{LongestPause: 2000}))
+	check("for 300 ms; 2 of the accepted sends have not arrived", with(false, map[string]float64{LongestPause: 300, Failed: 1, UnderWay: 2}))
+	check("--hosts", with(false, map[string]float64{LimitedShare: 90}))
+	check("INCOMPLETE: it was interrupted", func(r *Report) { r.Incomplete = "it was interrupted" })
 	check("3 requests matched no send", func(r *Report) { r.Rounds[2].Values[Strangers] = 3 })
 	check("in memory", func(r *Report) { r.Machine.Filesystem = "ramfs" })
 	check("repeat it on an idle machine", func(r *Report) { r.Machine.LoadAverage = "0.51" })
@@ -71,7 +89,7 @@ func TestRemarksAreBounded(t *testing.T) {
 	if len(got) != maxRemarks+1 || got[maxRemarks] != "and 7 rounds more" {
 		t.Errorf("%d remarks, the last is %q", len(got), got[len(got)-1])
 	}
-	if want := "2 failed, first failure: no reason known"; !strings.Contains(got[0], want) {
+	if want := "2 failed and not accepted, first failure: no reason known"; !strings.Contains(got[0], want) {
 		t.Errorf("%q, want %q in it", got[0], want)
 	}
 }

@@ -58,7 +58,7 @@ func (a *Applications) Execute(ctx context.Context, s *bench.Session) error {
 	}
 	for _, p := range plans {
 		for _, percent := range []float64{50, 99} {
-			latency := bench.MedianOf(s.Rounds(p.System, p.Load), percentile(bench.LatencyResponse, percent))
+			latency := percentileOfAll(s.Rounds(p.System, p.Load), bench.LatencyResponse, percent)
 			s.AddFinding(fmt.Sprintf("%s: message.create p%g", p.Load, percent), latency, "ms", report.Lower)
 		}
 	}

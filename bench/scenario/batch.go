@@ -12,6 +12,7 @@ import (
 type Batch struct {
 	bench.Options
 	Lanes
+	Receivers
 	Payload           load.Sizes `name:"payload" default:"300" help:"Payload size in bytes, as in bench throughput."`
 	Sizes             []int      `name:"batch" sep:"," placeholder:"N" full:"100,1000" quick:"100" range:"1..10000" help:"Sends per batch; each value is measured separately."`
 	Connections       int        `name:"connections" default:"16" range:"1..10000" help:"Connections that send batches."`
@@ -25,7 +26,7 @@ func (b *Batch) Name() string { return "batch" }
 func (b *Batch) Complete() error {
 	b.DefaultSystems(report.Forwarder, report.LogOnly, report.Engine)
 	bench.SetDefault(&b.Rounds, bench.Sized(&b.Options, 1, 3))
-	return nil
+	return b.applyTo(&b.Options)
 }
 
 // Execute implements bench.Scenario.

@@ -55,7 +55,7 @@ func (b *BlackHoles) Execute(ctx context.Context, s *bench.Session) error {
 		behaviour: "fail=1:hole", generator: openLoop(b.Healthy*b.Times, b.Connections),
 	}
 	hole.generator.Delivery = b.Delivery
-	var restarted []*report.Round
+	var restarted *report.Round
 	number := 0
 	hole.after = func(f *runningFlow) error {
 		if b.Restart {
@@ -63,7 +63,7 @@ func (b *BlackHoles) Execute(ctx context.Context, s *bench.Session) error {
 			if err != nil {
 				return err
 			}
-			restarted = append(restarted, r)
+			restarted = r
 		}
 		_, err := f.switchTo(0, "delay=1ms")
 		return err
@@ -78,6 +78,9 @@ func (b *BlackHoles) Execute(ctx context.Context, s *bench.Session) error {
 		}
 		healthy.at = beside
 		both, err := measureFlows(ctx, s, number, []flow{healthy, hole}, nil)
+		if restarted != nil {
+			s.Report.Rounds, restarted = append(s.Report.Rounds, *restarted), nil
+		}
 		if err != nil {
 			return err
 		}
@@ -87,9 +90,6 @@ func (b *BlackHoles) Execute(ctx context.Context, s *bench.Session) error {
 		}
 		held = append(held, maxOf(both[1].Timeline, report.Open))
 		inTime = append(inTime, float64(both[0].Loaded.Counts.Arrived)/float64(max(both[0].Generated.Accepted, 1)))
-	}
-	for _, r := range restarted {
-		s.Report.Rounds = append(s.Report.Rounds, *r)
 	}
 	if b.Restart {
 		addSlowdown(s, "healthy arrival p99, after a restart with full holes against alone", b.afterRestart(), alone, percentile(bench.LatencyArrival, 99))
@@ -128,9 +128,10 @@ func (b *BlackHoles) restarted(ctx context.Context, s *bench.Session, f *running
 	if err := lane.RunLoad(ctx, func(report.Sample) {}); err != nil {
 		return nil, err
 	}
-	if err := lane.finish(ctx, number, 2); err != nil {
+	if lane.round, err = lane.Finish(ctx, number); err != nil {
 		return nil, err
 	}
+	dropCosts(lane.round)
 	s.Progress.Round(lane.round)
 	return &lane.round, nil
 }

@@ -151,15 +151,18 @@ func (c *Cluster) failOver(ctx context.Context, s *bench.Session) (err error) {
 	defer func() { err = errors.Join(err, st.Close()) }()
 	var took []time.Duration
 	for range c.Failovers {
-		d, err := st.System.FailOver(ctx, st.Targets[0])
-		if err != nil {
-			return err
+		var d time.Duration
+		if d, err = st.System.FailOver(ctx, st.Targets[0]); err != nil {
+			break
 		}
 		took = append(took, d)
 	}
+	if len(took) == 0 {
+		return err
+	}
 	slices.Sort(took)
-	s.AddSetting("failovers", c.Failovers)
+	s.AddSetting("failovers", len(took))
 	s.AddFinding("accepted again after the leader was killed, median", bench.Millis(took[(len(took)-1)/2]), "ms", report.Lower)
 	s.AddFinding("accepted again after the leader was killed, longest", bench.Millis(took[len(took)-1]), "ms", report.Lower)
-	return nil
+	return err
 }

@@ -42,6 +42,11 @@ func percentile(latency string, percent float64) func(report.Round) float64 {
 	return func(r report.Round) float64 { return histogram.Quantile(r.Latencies[latency], percent) }
 }
 
+// percentileOfAll returns a latency percentile over the sends of all rounds.
+func percentileOfAll(rounds []report.Round, latency string, percent float64) float64 {
+	return histogram.Quantile(report.Pool(rounds, latency), percent)
+}
+
 // maxOf returns the maximum of a metric in a timeline.
 func maxOf(samples []report.Sample, name string) (high float64) {
 	for _, s := range samples {

@@ -26,6 +26,7 @@ type flow struct {
 	// targets selects the URLs to send to from the receiver's URLs. Default: all of them.
 	targets   func([]string) []string
 	generator load.Options
+	overload  bool          // see bench.Plan.Overload
 	forwarded bool          // use a forwarder instead of the engine; not for the first flow
 	duration  time.Duration // after the warm-up; default: the scenario's
 	// after, if set, is called when all generators have stopped, before the drain.
@@ -40,7 +41,7 @@ type runningFlow struct {
 }
 
 // measureFlows runs flows concurrently through one engine and adds a round for each to the report.
-// It calls during, if not nil, while they run.
+// It calls during, if not nil, while they run. After an error, the rounds have the parts that were measured.
 func measureFlows(ctx context.Context, s *bench.Session, number int, flows []flow, during func(context.Context, []*runningFlow) error) (all []*runningFlow, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -72,23 +73,27 @@ func measureFlows(ctx context.Context, s *bench.Session, number int, flows []flo
 	if err := st.Disk.Flush(); err != nil {
 		return nil, err
 	}
-	if err := runFlows(ctx, s, number, all, during); err != nil {
-		return nil, err
-	}
+	err = runFlows(ctx, s, number, all, during)
 	for _, f := range all {
-		if f.after != nil {
-			if err := f.after(f); err != nil {
-				return nil, err
-			}
+		if err == nil && f.after != nil {
+			err = f.after(f)
 		}
 	}
 	for _, f := range all {
-		if err := f.finish(ctx, number, len(all)); err != nil {
-			return nil, err
+		if err == nil {
+			f.round, err = f.Finish(ctx, number)
 		}
-		s.AddRound(f.round)
+		if err != nil {
+			f.round = f.Salvage(ctx, number)
+		}
+		if len(all) > 1 {
+			dropCosts(f.round)
+		}
+		if f.round.Values != nil {
+			s.AddRound(f.round)
+		}
 	}
-	return all, nil
+	return all, err
 }
 
 // prepareFlow fills in the generator options of a flow.
@@ -108,7 +113,7 @@ func prepareFlow(s *bench.Session, f flow, st *bench.Testbed) *runningFlow {
 	if f.duration > 0 {
 		g.Duration = f.duration
 	}
-	return &runningFlow{flow: f, Measurement: bench.Measurement{Testbed: st, Plan: bench.Plan{System: st.System.Name, Load: f.at, Generator: g}}}
+	return &runningFlow{flow: f, Measurement: bench.Measurement{Testbed: st, Plan: bench.Plan{System: st.System.Name, Load: f.at, Generator: g, Overload: f.overload}}}
 }
 
 // runFlows runs the generators of all flows and waits for them. The first error cancels the rest.
@@ -138,21 +143,14 @@ func runFlows(ctx context.Context, s *bench.Session, number int, all []*runningF
 	return first
 }
 
-// finish waits for outstanding deliveries and computes the flow's round.
-func (f *runningFlow) finish(ctx context.Context, number, flows int) (err error) {
-	if f.round, err = f.Measurement.Finish(ctx, number); err != nil {
-		return err
-	}
-	if flows > 1 {
-		// CPU and disk use cannot be attributed to one flow.
-		for _, name := range []string{report.CPU, report.WrittenBytes, report.WrittenPerByte} {
-			delete(f.round.Values, name)
-			for _, sample := range f.round.Timeline {
-				delete(sample.Values, name)
-			}
+// dropCosts removes CPU and disk use from the round of a flow that has shared its engine.
+func dropCosts(r report.Round) {
+	for _, name := range []string{report.CPU, report.WrittenBytes, report.WrittenPerByte} {
+		delete(r.Values, name)
+		for _, sample := range r.Timeline {
+			delete(sample.Values, name)
 		}
 	}
-	return nil
 }
 
 // switchTo changes the behaviour of a receiver port and returns the time of the change.

@@ -65,6 +65,9 @@ func (a *deadLetterRun) withFreshSends(ctx context.Context, at report.Load, work
 		},
 		Latencies: map[string]report.Distribution{bench.LatencyResponse: responses.Distribution(), bench.LatencyArrival: a.arrival.Load().Distribution()},
 	}
+	if err != nil || ctx.Err() != nil {
+		bench.MarkIncomplete(&r)
+	}
 	a.session.AddRound(r)
 	return errors.Join(err, ctx.Err())
 }

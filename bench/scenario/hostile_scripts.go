@@ -87,7 +87,7 @@ func (h *HostileScripts) Execute(ctx context.Context, s *bench.Session) error {
 		return err
 	}
 	p99, alone := percentile(bench.LatencyArrival, 99), s.Rounds(report.Engine, plans[0].Load)
-	s.AddFinding("alone: arrival p99", bench.MedianOf(alone, p99), "ms", report.Lower)
+	s.AddFinding("alone: arrival p99", percentileOfAll(alone, bench.LatencyArrival, 99), "ms", report.Lower)
 	for _, p := range plans[1:] {
 		rounds, name := s.Rounds(p.System, p.Load), p.Load.Variant+": "
 		add := func(what, unit string, value func(report.Round) float64) {

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/bench"
-	"github.com/harepost/harepost/bench/internal/histogram"
 	"github.com/harepost/harepost/bench/internal/load"
 	"github.com/harepost/harepost/bench/report"
 )
@@ -19,6 +18,7 @@ import (
 type Latency struct {
 	bench.Options
 	Traffic
+	Receivers
 	Connections         int       `name:"connections" default:"256" range:"1..10000" help:"Connections of the generator, which limit the requests in flight."`
 	OverloadConnections int       `name:"overload-connections" placeholder:"N" full:"4000" quick:"1000" range:"1..10000" help:"Connections above saturation. With too few, the generator throttles the load instead of the server."`
 	Saturation          float64   `name:"saturation" placeholder:"RATE" range:"0.." help:"Sends per second at which the system is saturated. Default: measured in a closed loop."`
@@ -43,7 +43,7 @@ func (l *Latency) Complete() error {
 	bench.SetDefault(&l.Rounds, bench.Sized(&l.Options, 1, 3))
 	bench.SetDefault(&l.Warmup, new(bench.Sized(&l.Options, 300*time.Millisecond, 2*time.Second)))
 	bench.SetDefault(&l.Duration, bench.Sized(&l.Options, time.Second, 10*time.Second))
-	return nil
+	return l.applyTo(&l.Options)
 }
 
 // Execute implements bench.Scenario.
@@ -63,7 +63,7 @@ func (l *Latency) Execute(ctx context.Context, s *bench.Session) error {
 	if len(l.Rate.Steps()) > 1 {
 		fixed = report.Load{Axis: "rate", Variant: l.Rate.String() + "/s"}
 	}
-	if err := l.at(ctx, s, fixed, l.Rate, l.Connections); err != nil {
+	if err := l.at(ctx, s, fixed, l.Rate, l.Connections, false); err != nil {
 		return err
 	}
 	l.addOverhead(s, fixed)
@@ -78,7 +78,7 @@ func (l *Latency) Execute(ctx context.Context, s *bench.Session) error {
 		}
 		at := report.Load{Axis: "share of saturation", Value: share, Unit: "%"}
 		rate := load.ConstantRate(max(1, math.Round(saturation*share/100)))
-		if err := l.at(ctx, s, at, rate, connections); err != nil {
+		if err := l.at(ctx, s, at, rate, connections, share >= 100); err != nil {
 			return err
 		}
 	}
@@ -96,10 +96,13 @@ func (l *Latency) announceOverload(s *bench.Session) {
 }
 
 // at measures every system at a rate.
-func (l *Latency) at(ctx context.Context, s *bench.Session, load report.Load, rate load.Rate, connections int) error {
+func (l *Latency) at(ctx context.Context, s *bench.Session, load report.Load, rate load.Rate, connections int, overload bool) error {
 	t := l.Traffic
 	t.Rate = rate
 	plans := t.plans(&l.Options, load, connections)
+	for i := range plans {
+		plans[i].Overload = overload
+	}
 	return s.Interleave(ctx, plans...)
 }
 
@@ -110,6 +113,7 @@ func (l *Latency) saturation(ctx context.Context, s *bench.Session) (float64, er
 		at := report.Load{Axis: "connections", Value: float64(l.Connections), Variant: "closed loop"}
 		p := l.plan(&l.Options, l.SystemUnderTest(), at, l.Connections)
 		p.Generator.Rate, p.Generator.Poisson = load.Rate{}, false
+		p.Overload = true
 		if err := s.Interleave(ctx, p); err != nil {
 			return 0, err
 		}
@@ -124,19 +128,14 @@ func (l *Latency) saturation(ctx context.Context, s *bench.Session) (float64, er
 	return rate, nil
 }
 
-// addOverhead reports the median difference in arrival latency from a direct POST.
+// addOverhead reports the difference in arrival latency from a direct POST.
 func (l *Latency) addOverhead(s *bench.Session, load report.Load) {
-	direct := map[int]report.Round{}
-	for _, r := range s.Rounds(report.Direct, load) {
-		direct[r.Number] = r
-	}
+	own, direct := s.Rounds(l.SystemUnderTest(), load), s.Rounds(report.Direct, load)
 	if len(direct) == 0 {
 		return
 	}
 	for _, percent := range []float64{50, 99} {
-		added := bench.MedianOf(s.Rounds(l.SystemUnderTest(), load), func(r report.Round) float64 {
-			return histogram.Quantile(r.Latencies[bench.LatencyArrival], percent) - histogram.Quantile(direct[r.Number].Latencies[bench.LatencyArrival], percent)
-		})
+		added := percentileOfAll(own, bench.LatencyArrival, percent) - percentileOfAll(direct, bench.LatencyArrival, percent)
 		s.AddFinding(fmt.Sprintf("added to arrival p%g at %s", percent, load), added, "ms", report.Lower)
 	}
 }

@@ -103,12 +103,12 @@ func inSession(t *testing.T, o bench.Options, run func(*bench.Session) error) *r
 // faulty imitates the engine's flags and routes. Extra flags make it lose, repeat or delay
 // deliveries.
 type faulty struct {
-	node                      string // node id; empty outside a cluster
-	drop, repeat              int    // sequence numbers; -1: none
-	answerDelay, arrivalDelay time.Duration
-	client                    fasthttp.Client
-	sending                   sync.WaitGroup
-	slots                     chan struct{} // bounds concurrent deliveries
+	node                       string // node id; empty outside a cluster
+	drop, repeat, hangUp, late int    // sequence numbers; -1: none
+	answerDelay, arrivalDelay  time.Duration
+	client                     fasthttp.Client
+	sending                    sync.WaitGroup
+	slots                      chan struct{} // bounds concurrent deliveries
 }
 
 func serveFaulty(args []string) error {
@@ -123,6 +123,8 @@ func serveFaulty(args []string) error {
 	flags.StringVar(&f.node, "node-id", "", "as the engine")
 	flags.IntVar(&f.drop, "drop", -1, "sequence number to lose")
 	flags.IntVar(&f.repeat, "repeat", -1, "sequence number to deliver twice")
+	flags.IntVar(&f.hangUp, "hang-up", -1, "sequence number to deliver without a response")
+	flags.IntVar(&f.late, "late", -1, "sequence number to deliver after three seconds")
 	flags.DurationVar(&f.answerDelay, "answer-delay", 0, "before every answer")
 	flags.DurationVar(&f.arrivalDelay, "arrival-delay", 0, "before every delivery")
 	if err := flags.Parse(args); err != nil {
@@ -175,6 +177,9 @@ func (f *faulty) send(ctx *fasthttp.RequestCtx) {
 		return
 	}
 	f.deliver(e)
+	if m, _ := mark.Read(e.Body); int(m.Sequence) == f.hangUp {
+		ctx.Conn().Close()
+	}
 	if f.answerDelay > 0 {
 		harnesstest.InjectDelay(f.answerDelay)
 	}
@@ -218,6 +223,9 @@ func (f *faulty) deliver(e forwarder.Envelope) {
 		defer func() { <-f.slots }()
 		if f.arrivalDelay > 0 {
 			harnesstest.InjectDelay(f.arrivalDelay)
+		}
+		if int(m.Sequence) == f.late {
+			harnesstest.InjectDelay(3 * time.Second)
 		}
 		for range times {
 			if err := f.post(target, body); err != nil {

@@ -111,7 +111,9 @@ func runAndMeasureStore(s *bench.Session) func(context.Context, *bench.Measureme
 			return r, err
 		}
 		bytes, err := b.Testbed.System.BackupBytes(ctx)
-		r.Values[report.StoredBytes] = float64(bytes) / float64(b.Generated.Accepted)
+		if err == nil {
+			r.Values[report.StoredBytes] = float64(bytes) / float64(b.Generated.Accepted)
+		}
 		return r, err
 	}
 }

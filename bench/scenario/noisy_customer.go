@@ -125,7 +125,7 @@ func (n *NoisyCustomer) addFindings(s *bench.Session, p bench.Plan, alone report
 	}
 	for _, of := range [][2]string{{"message.create", bench.LatencyResponse}, {"arrival", bench.LatencyArrival}, {"other customers' reads", latencyRead}} {
 		p99 := percentile(of[1], 99)
-		add(of[0]+" p99", "ms", p99)
+		s.AddFinding(label+": "+of[0]+" p99", percentileOfAll(rounds, of[1], 99), "ms", report.Lower)
 		if p.Load != alone {
 			addRatio(s, label+": "+of[0]+" p99 against alone", report.Lower, pairedRatios(rounds, s.Rounds(p.System, alone), p99))
 		}

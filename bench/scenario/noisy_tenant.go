@@ -53,10 +53,10 @@ func (n *NoisyTenant) noises() []noise {
 			at: at("through a forwarder"), account: n.Accounts, forwarded: true, generator: noisy,
 		}}},
 		{quiet: "beside the noisy account", flows: []flow{{
-			at: at(""), account: n.Accounts, generator: noisy,
+			at: at(""), account: n.Accounts, overload: true, generator: noisy,
 		}}},
 		{quiet: "beside a flood", flows: []flow{{
-			at: report.Load{Axis: "flood", Value: float64(n.Flood), Unit: " connections"}, account: n.Accounts,
+			at: report.Load{Axis: "flood", Value: float64(n.Flood), Unit: " connections"}, account: n.Accounts, overload: true,
 			generator: load.Options{Connections: n.Flood, Payload: load.FixedSize(300)},
 		}}},
 	}

@@ -255,20 +255,14 @@ func (o *Outage) bringBack(ctx context.Context, f, other *runningFlow, found *ou
 // phase returns the arrival p99 since the previous call.
 func (f *runningFlow) phase() (float64, error) {
 	var recent report.Distribution
-	err := f.Testbed.Receiver.Call(child.Request{Do: child.DoRecent, Reader: phaseReader}, &recent)
+	err := f.Testbed.Receiver.Call(child.Request{Do: child.DoRecent, Reader: target.Phases}, &recent)
 	return histogram.Quantile(recent, 99), err
 }
-
-// The readers of the other host's recent latencies.
-const (
-	sampleReader = 0
-	phaseReader  = 1
-)
 
 // addRecent adds this flow's recent arrival p99 to a sample of another flow.
 func (f *runningFlow) addRecent(s report.Sample) {
 	var recent report.Distribution
-	if err := f.Testbed.Receiver.Call(child.Request{Do: child.DoRecent, Reader: sampleReader}, &recent); err == nil && recent.Count > 0 {
+	if err := f.Testbed.Receiver.Call(child.Request{Do: child.DoRecent, Reader: target.OtherSamples}, &recent); err == nil && recent.Count > 0 {
 		s.Values[report.BesideP99] = histogram.Quantile(recent, 99)
 	}
 }

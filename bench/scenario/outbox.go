@@ -14,6 +14,7 @@ import (
 	"github.com/harepost/harepost/bench/internal/child"
 	"github.com/harepost/harepost/bench/internal/clock"
 	"github.com/harepost/harepost/bench/internal/load"
+	"github.com/harepost/harepost/bench/internal/target"
 	"github.com/harepost/harepost/bench/report"
 	"github.com/harepost/harepost/internal/outbox"
 )
@@ -81,7 +82,7 @@ func (o *Outbox) Execute(ctx context.Context, s *bench.Session) (err error) {
 	}
 	addRatio(s, "delivered/s, outbox against batches with keys", report.Higher,
 		pairedRatios(s.Rounds(report.Engine, filled.Load), s.Rounds(report.Engine, batches.Load), metricOf(report.DeliveredRate)))
-	s.AddFinding("commit to arrival, p99", bench.MedianOf(s.Rounds(report.Engine, steady.Load), percentile(bench.LatencyArrival, 99)), "ms", report.Lower)
+	s.AddFinding("commit to arrival, p99", percentileOfAll(s.Rounds(report.Engine, steady.Load), bench.LatencyArrival, 99), "ms", report.Lower)
 	return nil
 }
 
@@ -99,7 +100,7 @@ func (o *Outbox) round(insert func(context.Context, *bench.Measurement) (int, er
 		if err != nil {
 			return r, err
 		}
-		if err := b.Testbed.Drain(ctx, uint64(rows), o.DrainWait); err != nil {
+		if err := b.Testbed.Drain(ctx, func(c target.Counters) (bool, error) { return c.Arrived >= uint64(rows), nil }); err != nil {
 			return r, err
 		}
 		if b.Loaded, err = b.Testbed.Snapshot(ctx, child.DoCounts); err != nil {

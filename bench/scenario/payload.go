@@ -12,6 +12,7 @@ import (
 type Payload struct {
 	bench.Options
 	Lanes
+	Receivers
 	Connections int   `name:"connections" default:"64" range:"1..10000" help:"Connections of the generator."`
 	Sizes       []int `name:"sizes" sep:"," placeholder:"BYTES" full:"102,307,1024,4096,16384,65536,262144" quick:"102,4096,65536" range:"1..524288" help:"Payload sizes; each is measured separately."`
 }
@@ -23,7 +24,7 @@ func (p *Payload) Name() string { return "payload" }
 func (p *Payload) Complete() error {
 	p.DefaultSystems(report.Forwarder, report.LogOnly, report.Engine)
 	bench.SetDefault(&p.Rounds, bench.Sized(&p.Options, 1, 3))
-	return nil
+	return p.applyTo(&p.Options)
 }
 
 // Execute implements bench.Scenario.

@@ -56,7 +56,7 @@ func (m *Messages) measurePolling(ctx context.Context, s *bench.Session) error {
 	for _, p := range plans {
 		rounds := s.Rounds(p.System, p.Load)
 		if p.Load.Variant == "" {
-			s.AddFinding(p.System+": from the 202 to the waiting poll's return, p99", bench.MedianOf(rounds, percentile(latencyPoll, 99)), "ms", report.Lower)
+			s.AddFinding(p.System+": from the 202 to the waiting poll's return, p99", percentileOfAll(rounds, latencyPoll, 99), "ms", report.Lower)
 		} else {
 			s.AddFinding(p.System+": drained by one consumer, "+p.Load.Variant, bench.MedianOf(rounds, metricOf(report.DeliveredRate)), "/s", report.Higher)
 		}

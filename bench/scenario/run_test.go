@@ -17,6 +17,7 @@ import (
 	"github.com/harepost/harepost/bench/internal/load"
 	"github.com/harepost/harepost/bench/report"
 	"github.com/harepost/harepost/test/harnesstest"
+	"github.com/harepost/harepost/test/must"
 )
 
 // One send is lost and another arrives twice, so the totals alone would hide both.
@@ -181,4 +182,42 @@ func TestMeasureCreatesMissingDir(t *testing.T) {
 		_, err := os.Stat(o.Dir)
 		return err
 	})
+}
+
+func TestReportFilesAreCheckedFirstAndKeptWithoutResults(t *testing.T) {
+	o := smallOptions(t)
+	o.Output, o.HTML = filepath.Join(o.Dir, "old.json"), filepath.Join(o.Dir, "absent", "new.html")
+	must.NoError(t, os.WriteFile(o.Output, []byte("earlier"), 0o600))
+	errLoad := errors.New("the load has failed")
+	run := func() error {
+		return bench.Run(t.Context(), &funcScenario{o, func(*bench.Session) error { return errLoad }}, new(bytes.Buffer))
+	}
+	if err := run(); errors.Is(err, errLoad) || !strings.Contains(err.Error(), "--html") {
+		t.Errorf("with a missing directory: %v", err)
+	}
+	o.HTML = filepath.Join(o.Dir, "new.html")
+	must.Equal(t, "the load's error", errors.Is(run(), errLoad), true)
+	text, _ := os.ReadFile(o.Output)
+	files, _ := os.ReadDir(o.Dir)
+	must.Equal(t, "the old report, and the number of files", []any{string(text), len(files)}, []any{"earlier", 1})
+}
+
+// The send without a response makes the counts equal while an accepted send is still under way.
+func TestDrainWaitsForTheAcceptedSendsThemselves(t *testing.T) {
+	harnesstest.Long(t)
+	t.Parallel()
+	o := smallThroughput(t, report.Engine)
+	o.Rate, o.EngineFlags = load.ConstantRate(50), []string{"--hang-up=2", "--late=5"}
+	r, err := bench.Measure(t.Context(), o)
+	must.NoError(t, err)
+	v := r.Rounds[0].Values
+	must.Equal(t, "unacknowledged, lost, duplicates", []float64{v[report.Unacknowledged], v[report.Lost], v[report.Duplicates]}, []float64{1, 0, 0})
+}
+
+func TestFailingReceiverDoesNotExcuseALoss(t *testing.T) {
+	harnesstest.Long(t)
+	t.Parallel()
+	o := smallThroughput(t, report.Engine) // it forgets a send whose attempt has failed
+	o.Rate, o.ReceiverBehaviour, o.DrainWait = load.ConstantRate(50), "fail=0.5:503", time.Second
+	must.Equal(t, "ErrLost", errors.Is(bench.Run(t.Context(), o, new(bytes.Buffer)), bench.ErrLost), true)
 }

@@ -131,7 +131,7 @@ func (a *SaaS) Execute(ctx context.Context, s *bench.Session) error {
 	var plans []bench.Plan
 	for _, name := range a.Systems {
 		p := bench.Plan{
-			System: name, Load: at, Accounts: 1, Workers: workers, Receiver: a.receiver(name, hosts),
+			System: name, Load: at, Accounts: 1, Workers: workers, Receiver: a.receiver(name, hosts), Overload: a.Rate == 0,
 			Flags: []string{"--svix-retry-schedule=5s,5s,5s,5s,5s,5s,5s"},
 			Generator: load.Options{
 				Connections: a.Connections, Payload: a.Payload, Poisson: true, EventIDs: true, Seed: a.Seed,

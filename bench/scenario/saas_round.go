@@ -31,8 +31,9 @@ type saasRound struct {
 	endpoints []int // see Population.FirstEndpoints
 	created   int   // applications that may exist
 
-	total        load.Result // Attempted, Accepted, AcceptedMarks and PayloadBytes of all loads
+	total        load.Result // of all loads, in the fields that addToTotal sets
 	last, failed trial       // the latest trial, and the latest that failed
+	passedRate   float64     // of the latest trial that passed
 }
 
 func (r *saasRound) run(ctx context.Context) (round report.Round, err error) {
@@ -52,10 +53,37 @@ func (r *saasRound) run(ctx context.Context) (round report.Round, err error) {
 		return round, err
 	}
 	highest, err := r.runTrials(ctx, firstRate)
-	if err != nil {
-		return round, err
+	g := &r.measurement.Generated
+	g.Accepted, g.AcceptedMarks, g.PayloadBytes = r.total.Accepted, r.total.AcceptedMarks, r.total.PayloadBytes
+	g.FailedConnections, g.LongestPause = r.total.FailedConnections, r.total.LongestPause
+	if err == nil {
+		round, err = r.finish(ctx, highest)
 	}
-	return r.finish(ctx, highest)
+	if err != nil {
+		round = r.salvage(ctx)
+	}
+	return round, err
+}
+
+// salvage returns the trial that an error has ended, and reports how far the search had come.
+func (r *saasRound) salvage(ctx context.Context) report.Round {
+	b := r.measurement
+	if r.passedRate > 0 {
+		r.session.AddFinding(b.Plan.System+": rate of the last trial that passed", r.passedRate, "/s", report.Neither)
+	}
+	round := b.Salvage(ctx, r.number)
+	if round.Values != nil {
+		round.Latencies[bench.LatencyArrival] = b.Arrivals.Reach.Latency
+	}
+	return round
+}
+
+func (r *saasRound) addToTotal(g load.Result) {
+	r.total.Attempted, r.total.AcceptedMarks = g.Attempted, r.total.AcceptedMarks.Union(g.AcceptedMarks)
+	r.total.Accepted += g.Accepted
+	r.total.PayloadBytes += g.PayloadBytes
+	r.total.FailedConnections += g.FailedConnections
+	r.total.LongestPause = max(r.total.LongestPause, g.LongestPause)
 }
 
 // prepare creates the applications and sends each a message, so that no trial has a first contact,
@@ -185,13 +213,11 @@ func (r *saasRound) try(ctx context.Context, rate float64, warmup, duration time
 			abandoned.Store(true)
 		}
 	})
+	g := b.Generated
+	r.addToTotal(g)
 	if err != nil {
 		return err
 	}
-	g := b.Generated
-	r.total.Attempted, r.total.AcceptedMarks = g.Attempted, r.total.AcceptedMarks.Union(g.AcceptedMarks)
-	r.total.Accepted += g.Accepted
-	r.total.PayloadBytes += g.PayloadBytes
 	if _, err := r.awaitReached(ctx, r.total.Accepted, 2*saasDeadline); err != nil {
 		return err
 	}
@@ -202,7 +228,9 @@ func (r *saasRound) try(ctx context.Context, rate float64, warmup, duration time
 	r.last = newTrial(b, *arrivals.Reach, runtime.NumCPU())
 	r.last.abandoned = abandoned.Load()
 	verdict := "passed"
-	if !r.last.passed() {
+	if r.last.passed() {
+		r.passedRate = rate
+	} else {
 		r.failed, verdict = r.last, "failed: "+r.last.limit()
 	}
 	r.session.Progress.Line("%s at %.0f/s for %.0f s: %.2f %% late, %s", b.Plan.System, rate, g.MeasuredTime.Seconds(), r.last.latePercent, verdict)
@@ -212,8 +240,6 @@ func (r *saasRound) try(ctx context.Context, rate float64, warmup, duration time
 // finish returns the round: the figures of the last trial, and the losses of all.
 func (r *saasRound) finish(ctx context.Context, highest float64) (report.Round, error) {
 	b := r.measurement
-	g := &b.Generated
-	g.Accepted, g.AcceptedMarks, g.PayloadBytes = r.total.Accepted, r.total.AcceptedMarks, r.total.PayloadBytes
 	round, err := b.Finish(ctx, r.number)
 	if err != nil || r.number == 0 {
 		return round, err

@@ -52,9 +52,6 @@ func (k *Soak) Execute(ctx context.Context, s *bench.Session) error {
 	s.AddSetting("payload", k.Payload)
 	s.AddSetting("targets", "of 20: 14 healthy, 3 slow (exponential, 50 ms), 1 failing a fifth with 503, 1 resetting a fifth, 1 dripping its answers")
 	s.AddSetting("measured", k.Duration)
-	if k.Duration < 10*time.Minute {
-		s.AddNote("Caches are still filling after %s, so the growth per hour is overstated. Use a --duration of 10m or more.", k.Duration)
-	}
 	f := flow{
 		at: report.Load{Axis: "rate", Value: k.Rate, Unit: "/s"}, receiver: target.Options{Hosts: k.Hosts, Seed: k.Seed},
 		accounts: k.Accounts, generator: openLoop(k.Rate, k.Connections), targets: mixTargets,
@@ -67,10 +64,12 @@ func (k *Soak) Execute(ctx context.Context, s *bench.Session) error {
 			descriptors, err = countDescriptors(ctx, all[0].Testbed.System.PID, *k.Warmup+k.Duration)
 			return err
 		})
+		if len(all) > 0 && all[0].round.Values != nil {
+			k.trends(s, all[0], descriptors)
+		}
 		if err != nil {
 			return err
 		}
-		k.trends(s, all[0].round.Timeline, descriptors)
 	}
 	return nil
 }
@@ -93,7 +92,10 @@ func mixTargets(hosts []string) (targets []string) {
 }
 
 // trends reports growth per hour, ignoring the first quarter, in which caches fill.
-func (k *Soak) trends(s *bench.Session, timeline []report.Sample, descriptors series) {
+func (k *Soak) trends(s *bench.Session, f *runningFlow, descriptors series) {
+	if took := f.Generated.MeasuredTime; took < 10*time.Minute {
+		s.AddNote("Caches are still filling after %s, so the growth per hour is overstated. Use a --duration of 10m or more.", took.Round(time.Second))
+	}
 	for _, of := range []struct {
 		name, metric, unit string
 	}{
@@ -101,7 +103,7 @@ func (k *Soak) trends(s *bench.Session, timeline []report.Sample, descriptors se
 		{"Go heap", report.HeapBytes, "B"},
 		{"CPU per delivery", report.CPU, "µs"},
 	} {
-		v := seriesOf(timeline, of.metric)
+		v := seriesOf(f.Timeline, of.metric)
 		s.AddFinding(of.name+", growth an hour", v.slope()*3600, of.unit, report.Lower)
 		s.AddFinding(of.name+" at the end", v.last(), of.unit, report.Lower)
 	}

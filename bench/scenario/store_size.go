@@ -236,7 +236,7 @@ func (k *filledStore) round(ctx context.Context, finished, number int) (err erro
 	if err := runFlows(ctx, s, number, []*runningFlow{f}, nil); err != nil {
 		return err
 	}
-	if err := f.finish(ctx, number, 1); err != nil {
+	if f.round, err = f.Finish(ctx, number); err != nil {
 		return err
 	}
 	s.AddRound(f.round)

@@ -12,6 +12,7 @@ import (
 type Throughput struct {
 	bench.Options
 	Traffic
+	Receivers
 	Connections []int  `name:"connections" sep:"," placeholder:"N" full:"256,64" quick:"64" range:"1..10000" help:"Connections of the generator; each value is measured separately."`
 	Profiles    string `name:"profile-dir" placeholder:"DIR" help:"Run an extra round of each system and write its CPU profile to this directory."`
 }
@@ -23,7 +24,7 @@ func (t *Throughput) Name() string { return "throughput" }
 func (t *Throughput) Complete() error {
 	t.ProfileDir = cmp.Or(t.Profiles, t.ProfileDir)
 	t.DefaultSystems(report.Forwarder, report.LogOnly, report.Engine)
-	return t.check()
+	return cmp.Or(t.check(), t.applyTo(&t.Options))
 }
 
 // Execute implements bench.Scenario.

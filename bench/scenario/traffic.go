@@ -2,6 +2,8 @@ package scenario
 
 import (
 	"errors"
+	"fmt"
+	"strings"
 
 	"github.com/harepost/harepost/bench"
 	"github.com/harepost/harepost/bench/internal/load"
@@ -14,6 +16,23 @@ type Lanes struct {
 	Accounts int  `name:"accounts" default:"1" range:"1..10000" help:"Accounts that take turns sending."`
 	Hosts    int  `name:"hosts" default:"1" range:"1..1024" help:"Destinations that each account sends to."`
 	HTTPS    bool `name:"https" help:"Deliver over HTTPS, with certificates that the benchmark creates."`
+}
+
+// Receivers has the flag with which a team models its own receivers.
+type Receivers struct {
+	ReceiverBehaviour string `name:"receiver-behaviour" placeholder:"WORDS" help:"How the receivers respond, such as delay=200ms,fail=0.01:503. Other words are fail-first=2:500, retry-after=5 and capacity=100:429. Default: with 200, immediately."`
+}
+
+// applyTo checks the behaviour, and sets it for all rounds.
+func (r *Receivers) applyTo(o *bench.Options) error {
+	o.Behaviour = r.ReceiverBehaviour
+	switch {
+	case o.Behaviour == "":
+		return nil
+	case strings.Contains(o.Behaviour, "/"): // the receiver would ignore the rest
+		return fmt.Errorf("bench: --receiver-behaviour %q has a slash: separate its words with commas", o.Behaviour)
+	}
+	return target.CheckBehaviour("--receiver-behaviour", o.Behaviour)
 }
 
 // Traffic describes the sends of a scenario.

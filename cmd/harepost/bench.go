@@ -2,11 +2,14 @@ package main
 
 import (
 	"cmp"
+	"context"
 	"encoding/json"
 	"fmt"
 	"io"
 	"os"
+	"os/signal"
 	"strings"
+	"syscall"
 
 	"github.com/alecthomas/kong"
 
@@ -80,6 +83,8 @@ func runScenario(sh *terminal.Shell, s bench.Scenario) error {
 	}
 	o.Versions, o.Command = versionsOf(version.Read()), commandLine(os.Args[1:])
 	o.Progress, o.Terminal = sh.Err, terminal.IsTerminal(sh.Err)
+	// Ctrl-C also ends the other programs of a pipeline, but the report must still reach its files.
+	defer context.AfterFunc(sh.Ctx, func() { signal.Ignore(syscall.SIGPIPE) })()
 	return bench.Run(sh.Ctx, s, sh.Out)
 }
 

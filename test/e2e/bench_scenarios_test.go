@@ -88,6 +88,9 @@ func TestBenchRejectsInvalidFlags(t *testing.T) {
 	}
 	check("payload sizes", "throughput", "--payload", "huge")
 	check("rate", "latency", "--rate", "fast")
+	for _, name := range []string{"throughput", "batch", "latency", "payload"} {
+		check("--receiver-behaviour: ", name, "--receiver-behaviour", "delay=200")
+	}
 	check("is not a size", "cluster", "--entry-bytes", "big")
 	check("--entry-bytes must be from 4096", "cluster", "--entry-bytes", "64KiB,1KiB")
 	check("--in-flight must be from 1", "cluster", "--in-flight", "0")

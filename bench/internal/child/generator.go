@@ -24,7 +24,7 @@ type Generator struct {
 	err      error
 }
 
-// StartGenerator starts a generator process. The caller must call Wait.
+// StartGenerator starts a generator process, whose load ends when ctx is done. The caller must call Wait.
 func StartGenerator(ctx context.Context, child []string, o load.Options) (*Generator, error) {
 	ctx, cancel := context.WithTimeout(ctx, o.Warmup+o.Duration+4*load.ResponseWait)
 	p, err := Start(ctx, child, RoleGenerator, o, nil)
@@ -34,14 +34,15 @@ func StartGenerator(ctx context.Context, child []string, o load.Options) (*Gener
 	}
 	g := &Generator{Process: p, stop: cancel, warm: make(chan struct{}), measured: make(chan struct{}), ended: make(chan struct{})}
 	g.latest.Store(new(load.Progress))
-	go g.listen() // exits with the process
+	go g.listen(ctx) // exits with the process
 	return g, nil
 }
 
 // listen reads the generator's output until it finishes or exits.
-func (g *Generator) listen() {
+func (g *Generator) listen(ctx context.Context) {
 	defer close(g.ended)
 	defer g.stop()
+	defer context.AfterFunc(ctx, func() { g.send(Request{Do: DoAbort}) })()
 	for {
 		var msg generatorMessage
 		if g.err = g.Process.read("load", &msg); g.err != nil {
@@ -49,6 +50,9 @@ func (g *Generator) listen() {
 		}
 		if msg.Done != nil {
 			g.done = *msg.Done
+			if msg.Error != "" {
+				g.err = cmp.Or(ctx.Err(), errors.New(msg.Error))
+			}
 			break
 		}
 		if msg.Progress != nil {
@@ -91,16 +95,21 @@ func (g *Generator) WaitWarm() error { return g.until(g.warm) }
 func (g *Generator) WaitMeasured() error { return g.until(g.measured) }
 
 // Stop asks the generator to end its load early. Wait still returns its result.
-func (g *Generator) Stop() {
+func (g *Generator) Stop() { g.send(Request{Do: DoStop}) }
+
+// Allow lets a bounded load continue until it has made that many sends.
+func (g *Generator) Allow(sends uint64) { g.send(Request{Do: DoAllow, Sends: sends}) }
+
+func (g *Generator) send(r Request) {
 	g.Process.mu.Lock()
 	defer g.Process.mu.Unlock()
-	_ = g.Process.enc.Encode(Request{Do: DoStop}) // it may have exited
+	_ = g.Process.enc.Encode(r) // it may have exited
 }
 
 // Progress returns the generator's latest counts.
 func (g *Generator) Progress() load.Progress { return *g.latest.Load() }
 
-// Wait waits for the generator to exit and returns its result.
+// Wait waits for the generator to exit and returns its result, which is partial after an error.
 func (g *Generator) Wait() (load.Result, error) {
 	<-g.ended
 	return g.done, g.err

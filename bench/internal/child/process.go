@@ -1,6 +1,7 @@
 package child
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -9,14 +10,13 @@ import (
 	"os/exec"
 	"slices"
 	"sync"
-	"syscall"
 	"time"
 
 	"github.com/harepost/harepost/bench/harness"
 	"github.com/harepost/harepost/bench/internal/schedpolicy"
 )
 
-// StopWait bounds how long a process may take to exit after SIGTERM.
+// StopWait bounds how long a process may take to stop.
 const StopWait = 30 * time.Second
 
 // A Process is a child process, as seen by its parent.
@@ -31,13 +31,15 @@ type Process struct {
 }
 
 // Start starts a child in a role and sends it its options. If ready is not nil, it waits for
-// the child's first line and decodes it into ready. When ctx is done, the child gets SIGTERM, and
-// SIGKILL after StopWait.
+// the child's first line and decodes it into ready. ctx bounds only that wait, and Ctrl-C does not
+// reach the child, so that an interrupted run can still ask it for its results.
 func Start(ctx context.Context, child []string, role string, options, ready any) (*Process, error) {
-	p := &Process{role: role, cmd: exec.CommandContext(ctx, child[0], append(slices.Clone(child[1:]), role)...)}
+	if err := ctx.Err(); err != nil {
+		return nil, err
+	}
+	p := &Process{role: role, cmd: exec.Command(child[0], append(slices.Clone(child[1:]), role)...)}
 	p.cmd.Stderr = &p.stderr
-	p.cmd.Cancel = func() error { return p.cmd.Process.Signal(syscall.SIGTERM) }
-	p.cmd.WaitDelay = StopWait
+	p.cmd.SysProcAttr = harness.ProcessAttributes(true)
 	in, err := p.cmd.StdinPipe()
 	if err != nil {
 		return nil, fmt.Errorf("bench: start the %s: %w", role, err)
@@ -54,8 +56,9 @@ func Start(ctx context.Context, child []string, role string, options, ready any)
 		return nil, errors.Join(p.wrapError("send options", err), p.Close())
 	}
 	if ready != nil {
+		defer context.AfterFunc(ctx, p.kill)()
 		if err := p.read("start", ready); err != nil {
-			return nil, errors.Join(err, p.Close())
+			return nil, cmp.Or(ctx.Err(), errors.Join(err, p.Close()))
 		}
 	}
 	return p, nil
@@ -91,11 +94,14 @@ func (p *Process) Call(r Request, reply any) error {
 	return p.read(r.Do, reply)
 }
 
-// Close closes the child's standard input and waits for it to exit.
+// Close closes the child's standard input and waits for it to exit. It kills the child after StopWait.
 func (p *Process) Close() error {
+	defer time.AfterFunc(StopWait, p.kill).Stop()
 	err := p.in.Close()
 	if waitErr := p.cmd.Wait(); waitErr != nil {
 		err = p.wrapError("exit", waitErr)
 	}
 	return err
 }
+
+func (p *Process) kill() { _ = p.cmd.Process.Kill() } // fails if it has exited

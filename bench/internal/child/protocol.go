@@ -24,6 +24,7 @@ type Request struct {
 	Do       string        `json:"do"`
 	Path     string        `json:"path,omitempty"`        // the profile's file
 	Duration time.Duration `json:"duration_ns,omitempty"` // how long to profile
+	Sends    uint64        `json:"sends,omitempty"`       // argument of DoAllow
 
 	Port      int    `json:"port,omitempty"`      // argument of Receiver.Switch
 	Behaviour string `json:"behaviour,omitempty"` // argument of Receiver.Switch
@@ -41,6 +42,8 @@ const (
 	DoRecent     = "recent"  // replies with Receiver.Recent
 	DoReport     = "report"  // replies with Receiver.Report
 	DoStop       = "stop"    // a generator ends its load early, without a reply
+	DoAbort      = "abort"   // the same, but it does not wait for responses
+	DoAllow      = "allow"   // sets a generator's load.Options.Allowed, without a reply
 	DoProfile    = "profile" // a forwarder writes a CPU profile, then replies with {}
 )
 
@@ -57,6 +60,7 @@ type ServerReady struct{ Addr string }
 type generatorMessage struct {
 	Progress *load.Progress `json:"generating,omitempty"`
 	Done     *load.Result   `json:"done,omitempty"`
+	Error    string         `json:"error,omitempty"` // with Done, if the load ended early
 }
 
 // ReceiverReady is the first line of a receiver. Its fields mirror the Receiver's methods.

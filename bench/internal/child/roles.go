@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"runtime/pprof"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/procfs"
@@ -102,20 +103,29 @@ func (t pipe) generator(ctx context.Context) error {
 	if err := t.dec.Decode(&o); err != nil {
 		return err
 	}
-	stop := make(chan struct{})
-	o.Stop = stop
+	ctx, abort := context.WithCancel(ctx)
+	stopped, stop := context.WithCancel(ctx)
+	defer stop()
+	o.Stop, o.Allowed = stopped.Done(), new(atomic.Uint64)
 	go func() { // exits when the parent closes the pipe, or with the process
-		defer close(stop)
-		_ = t.dec.Decode(new(Request)) // DoStop, or the parent is gone
+		defer abort()
+		for q := new(Request); t.dec.Decode(q) == nil && q.Do != DoAbort; {
+			if q.Do == DoAllow {
+				o.Allowed.Store(q.Sends)
+			} else {
+				stop()
+			}
+		}
 	}()
 	var writeErr error
 	g, err := load.Generate(ctx, o, func(latest load.Progress) {
 		writeErr = errors.Join(writeErr, t.enc.Encode(generatorMessage{Progress: &latest}))
 	})
-	if err := errors.Join(err, writeErr); err != nil {
-		return err
+	last := generatorMessage{Done: &g}
+	if err != nil {
+		last.Error = err.Error()
 	}
-	return t.enc.Encode(generatorMessage{Done: &g})
+	return errors.Join(writeErr, t.enc.Encode(last))
 }
 
 func (t pipe) customer(ctx context.Context) error {

@@ -36,6 +36,8 @@ type Options struct {
 	// QueueRequests bounds the queue between the server and the workers. When it is full, a request
 	// waits up to queueWait and then gets a 503. Default: 1,024.
 	QueueRequests int
+	// Timeout, if set, limits the wait for the response to a send.
+	Timeout time.Duration
 	// CA is the PEM text of additional authorities that https targets may use.
 	CA string
 	// Resolver is the name server for the hosts of endpoints, as HOST:PORT. Without it they must be
@@ -80,6 +82,7 @@ type Forwarder struct {
 
 	roots    *x509.CertPool // nil: the system's
 	maxConns int
+	timeout  time.Duration
 	lost     atomic.Uint64
 }
 
@@ -98,6 +101,7 @@ func New(o Options) (*Forwarder, error) {
 		queue:    make(chan *job, o.QueueRequests),
 		pool:     sync.Pool{New: func() any { return new(job) }},
 		maxConns: o.Workers,
+		timeout:  o.Timeout,
 
 		apps:       applications{endpoints: map[string][]*endpoint{}},
 		stopSweeps: make(chan struct{}),
@@ -292,10 +296,11 @@ func (f *Forwarder) client(host []byte, isTLS bool) (*fasthttp.HostClient, error
 		return nil, errors.New("too many hosts")
 	}
 	c := &fasthttp.HostClient{
-		Addr:      string(host),
-		IsTLS:     isTLS,
-		TLSConfig: &tls.Config{RootCAs: f.roots},
-		MaxConns:  f.maxConns,
+		Addr:        string(host),
+		IsTLS:       isTLS,
+		TLSConfig:   &tls.Config{RootCAs: f.roots},
+		MaxConns:    f.maxConns,
+		ReadTimeout: f.timeout,
 		// fasthttp's own dialer caches addresses in a goroutine that never ends.
 		Dial: func(addr string) (net.Conn, error) { return net.DialTimeout("tcp", addr, dialWait) },
 		// Never resend, like the engine: that would create a duplicate.

@@ -43,17 +43,18 @@ func Summarize(h *hdrhistogram.Histogram) report.Distribution {
 	for _, p := range percents {
 		d.Quantiles = append(d.Quantiles, report.Quantile{Percent: p, MS: float64(h.ValueAtQuantile(p)) / unit})
 	}
+	for _, bar := range h.Distribution() {
+		if bar.Count > 0 {
+			d.Buckets = append(d.Buckets, report.Bucket{MS: float64(bar.To) / unit, Count: bar.Count})
+		}
+	}
 	return d
 }
 
 // Quantile returns a percentile of d in milliseconds, or 0 if d does not have it.
 func Quantile(d report.Distribution, percent float64) float64 {
-	for _, q := range d.Quantiles {
-		if q.Percent == percent {
-			return q.MS
-		}
-	}
-	return 0
+	ms, _ := d.At(percent)
+	return ms
 }
 
 // A Recorder is a histogram for concurrent use. It is sharded to avoid lock contention.

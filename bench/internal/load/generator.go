@@ -6,6 +6,7 @@
 package load
 
 import (
+	"cmp"
 	"context"
 	"crypto/x509"
 	"errors"
@@ -28,7 +29,9 @@ type generator struct {
 	writer   *requestWriter
 	next     atomic.Uint64 // sequence number of the next send
 	accepted *harness.SequenceSet
-	receipts *receiptLog // nil without Options.Receipts
+	receipts *receiptLog   // nil without Options.Receipts
+	outage   *outageWatch  // nil without Options.AwayWait
+	turn     chan struct{} // full while a sender of a bounded load takes its sequence numbers
 
 	measuring atomic.Bool
 	stopping  atomic.Bool
@@ -47,7 +50,8 @@ type generator struct {
 
 // Generate loads the system for Warmup plus Duration and waits for outstanding responses. It calls
 // notify, if not nil, a few times per second and at both ends of the measurement. Refused and
-// failed requests are counted in the result; they are not errors.
+// failed requests are counted in the result; they are not errors. After an error, the result covers
+// the load until then.
 func Generate(ctx context.Context, o Options, notify func(Progress)) (_ Result, err error) {
 	if err := o.validate(); err != nil {
 		return Result{}, err
@@ -62,6 +66,10 @@ func Generate(ctx context.Context, o Options, notify func(Progress)) (_ Result, 
 		accepted: harness.NewSequenceSet(),
 		stop:     make(chan struct{}),
 		abort:    make(chan struct{}),
+		turn:     make(chan struct{}, 1),
+	}
+	if o.AwayWait > 0 {
+		l.outage = new(outageWatch)
 	}
 	l.next.Store(o.First)
 	if l.roots, err = CertPool(o.CA); err != nil {
@@ -77,6 +85,7 @@ func Generate(ctx context.Context, o Options, notify func(Progress)) (_ Result, 
 	if err != nil {
 		return Result{}, err
 	}
+	ctx, fail := context.WithCancelCause(ctx)
 	endNow := sync.OnceFunc(func() { close(l.abort) })
 	defer context.AfterFunc(ctx, func() {
 		endNow()
@@ -86,10 +95,16 @@ func Generate(ctx context.Context, o Options, notify func(Progress)) (_ Result, 
 	})()
 	began := clock.Now()
 	pacing := l.startPacer(began)
-	errs := make(chan error, len(senders))
-	var running sync.WaitGroup
+	var running, watching sync.WaitGroup
 	for _, s := range senders {
-		running.Go(func() { errs <- s.run() })
+		running.Go(func() {
+			if err := s.run(ctx); err != nil {
+				fail(err)
+			}
+		})
+	}
+	if l.outage != nil {
+		watching.Go(func() { fail(l.outage.run(ctx, o.AwayWait)) })
 	}
 	ended := make(chan struct{})
 	go func() {
@@ -103,15 +118,10 @@ func Generate(ctx context.Context, o Options, notify func(Progress)) (_ Result, 
 	<-ended
 	endNow()
 	pacing.Wait()
-	close(errs)
-	var failed error
-	for err := range errs {
-		failed = errors.Join(failed, err)
-	}
-	if failed == nil {
-		failed = ctx.Err()
-	}
-	return l.result(senders, began, measured), failed
+	err = cmp.Or(senders[0].awaitServer(ctx), context.Cause(ctx))
+	fail(nil)
+	watching.Wait()
+	return l.result(senders, began, measured), err
 }
 
 // startPacer starts the pacer if the load is an open loop.
@@ -131,16 +141,21 @@ func (l *generator) startPacer(began clock.Moment) *sync.WaitGroup {
 
 // connect opens all connections up front, so that accepting them is not part of the load.
 func (l *generator) connect(ctx context.Context) ([]*sender, error) {
-	senders := make([]*sender, 0, l.options.Connections)
+	var senders []*sender
 	for i := range l.options.Connections {
-		s := newSender(l, i)
-		if err := s.dial(ctx); err != nil {
+		senders = append(senders, newSender(l, i))
+	}
+	for _, s := range senders {
+		err := s.dial(ctx)
+		if err != nil && l.outage != nil {
+			break // each of the other senders connects for its first request
+		}
+		if err != nil {
 			for _, s := range senders {
 				s.close()
 			}
 			return nil, fmt.Errorf("bench: connect to %s: %w", s.url, err)
 		}
-		senders = append(senders, s)
 	}
 	return senders, nil
 }
@@ -197,7 +212,7 @@ func (l *generator) phase(ctx context.Context, d time.Duration, senders []*sende
 // that the sender was idle, so that any delay is the generator's own.
 func (l *generator) nextDue() (due clock.Moment, waited, ok bool) {
 	if l.due == nil {
-		return clock.Now(), false, !l.stopping.Load()
+		return clock.Now(), false, !l.stopping.Load() && !isClosed(l.abort)
 	}
 	for {
 		select {
@@ -210,6 +225,13 @@ func (l *generator) nextDue() (due clock.Moment, waited, ok bool) {
 			return due, waited, ok
 		}
 		l.unsent.Add(uint64(math.Round(l.meanSends())))
+	}
+}
+
+// awaitAllowance waits until a bounded load may make another request, or has ended.
+func (l *generator) awaitAllowance() {
+	for l.next.Load() >= l.options.Allowed.Load() && !l.stopping.Load() {
+		time.Sleep(time.Millisecond)
 	}
 }
 
@@ -298,6 +320,8 @@ func (l *generator) result(senders []*sender, began clock.Moment, measured time.
 		Began:         began,
 		AcceptedMarks: l.accepted.Export(),
 	}
+	g.Due, g.Queued = g.Unsent, g.Unsent
+	_, g.LongestPause = l.outage.times()
 	all := histogram.New(3)
 	for _, s := range senders {
 		g.MeasuredAccepted += s.measured
@@ -305,9 +329,14 @@ func (l *generator) result(senders []*sender, began clock.Moment, measured time.
 		g.PayloadBytes += s.payload
 		g.Repeated += s.repeated
 		g.Unadvised += s.unadvised
+		g.Refused429 += s.refused429
+		g.Due += s.due
+		g.Queued += s.queued
+		g.FailedConnections += s.failedConnections
 		g.LateMax = max(g.LateMax, s.lateMax)
 		all.Merge(s.latency)
 	}
+	g.Refused503 = g.Refused - g.Refused429
 	g.ResponseLatency = histogram.Summarize(all)
 	if l.firstFailed != nil {
 		g.FirstFailure = l.firstFailed.Error()

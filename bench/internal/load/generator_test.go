@@ -94,6 +94,9 @@ func TestOpenLoopChargesStallToEveryDueSend(t *testing.T) {
 	if g.Attempted != 40 || g.Accepted != 40 || g.Unsent != 0 || g.ResponseLatency.Count != 40 {
 		t.Fatalf("%d made, %d accepted, %d unsent, %d latencies; want all 40", g.Attempted, g.Accepted, g.Unsent, g.ResponseLatency.Count)
 	}
+	if g.Due != 40 || g.Queued < 30 {
+		t.Errorf("%d of %d sends have waited for the connection", g.Queued, g.Due)
+	}
 	// The first send waited for the whole stall, the middle one for half of it.
 	check := func(name string, gotMS float64, low time.Duration) {
 		t.Helper()
@@ -193,7 +196,7 @@ func TestRefusalsOfAnOpenLoop(t *testing.T) {
 		return responseAccepted
 	})
 	g, err := Generate(t.Context(), openLoad(url, 400, 100*time.Millisecond), nil)
-	if err != nil || g.Refused != 20 || g.Unadvised != 10 || g.Failed != 10 || g.Accepted != 10 {
+	if err != nil || g.Refused != 20 || g.Refused429 != 10 || g.Refused503 != 10 || g.Unadvised != 10 || g.Failed != 10 || g.Accepted != 10 {
 		t.Errorf("%d refused, %d of them without a Retry-After, %d failed, %d accepted, %v; want 20, 10, 10, 10", g.Refused, g.Unadvised, g.Failed, g.Accepted, err)
 	}
 	if want := "status 500: \"bad\""; g.FirstFailure != want {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
+	"slices"
 
 	"github.com/valyala/fasthttp"
 
@@ -88,4 +89,17 @@ func (a *SvixAPI) lookupMessage(ctx context.Context, r Receipt) (_ State, cause 
 		}
 	}
 	return Pending, cause, nil // Svix lists an endpoint only after its first attempt
+}
+
+// IsAtLimit reports whether deliveries to the host of target wait for its limit on concurrency or rate.
+// It reports false if the server cannot be asked.
+func (a *SvixAPI) IsAtLimit(ctx context.Context, target string) bool {
+	var page client.DestinationPage
+	u, err := url.Parse(target)
+	if err == nil {
+		err = a.fetch(ctx, fasthttp.MethodGet, "/v1/destinations/"+url.PathEscape(u.Host), nil, &page, fasthttp.StatusOK)
+	}
+	return err == nil && slices.ContainsFunc(page.Data, func(d client.Destination) bool {
+		return d.WaitingFor != nil && (*d.WaitingFor == "concurrency" || *d.WaitingFor == "rate")
+	})
 }

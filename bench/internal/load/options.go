@@ -4,6 +4,7 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"github.com/harepost/harepost/bench/harness"
@@ -70,6 +71,13 @@ type Options struct {
 	First uint64 `json:"first,omitempty"`
 	// Receipts, if set, is a file to which the [Receipt] of each accepted send is appended.
 	Receipts string `json:"receipts,omitempty"`
+	// AwayWait, if set, lets the load continue while the server is away, for up to that long.
+	AwayWait time.Duration `json:"away_wait_ns,omitempty"`
+	// Timeout, if set, limits the time of each request.
+	Timeout time.Duration `json:"timeout_ns,omitempty"`
+	// Bounded makes a closed loop wait while it has made Allowed sends or more. The caller raises Allowed.
+	Bounded bool           `json:"bounded,omitempty"`
+	Allowed *atomic.Uint64 `json:"-"`
 	// Stop, when closed, ends the load early. Requests in flight finish, and those due count as unsent.
 	Stop <-chan struct{} `json:"-"`
 }
@@ -79,7 +87,7 @@ func (o *Options) sendsMessages() bool { return o.Applications > 0 || o.Populati
 const (
 	// ResponseWait bounds the wait for one response, and for an open loop's backlog at its end.
 	ResponseWait = 30 * time.Second
-	// refusedPause is how long a closed-loop connection waits after a 429 or 503. It is shorter
+	// refusedPause is how long a closed-loop connection waits after a request that was not accepted. It is shorter
 	// than Retry-After, so that the load recovers quickly, but refusals do not dominate it.
 	refusedPause = 50 * time.Millisecond
 	// maxFailuresInRow is the number of consecutive failures after which a connection gives up.
@@ -129,13 +137,22 @@ type Result struct {
 	Attempted uint64 `json:"attempted"`
 	// FirstMeasured is the sequence number of the first send after the warm-up, or else Attempted.
 	FirstMeasured uint64 `json:"first_measured"`
-	Accepted      uint64 `json:"accepted"`  // distinct sends that got a 202
-	Refused       uint64 `json:"refused"`   // got a 429 or 503
+	Accepted      uint64 `json:"accepted"` // distinct sends that got a 202
+	Refused       uint64 `json:"refused"`  // got a 429 or 503
+	Refused429    uint64 `json:"refused_429"`
+	Refused503    uint64 `json:"refused_503"`
 	Unadvised     uint64 `json:"unadvised"` // refused without a Retry-After
 	Failed        uint64 `json:"failed"`    // got any other response, or none
 	Repeated      uint64 `json:"repeated"`  // repeated deliberately
 	// Unsent counts the sends that were due but never got a free connection.
 	Unsent uint64 `json:"unsent"`
+	// Due counts the sends of an open loop after its warm-up, and Queued those that found no free connection.
+	Due    uint64 `json:"due"`
+	Queued uint64 `json:"queued"`
+	// With Options.AwayWait, FailedConnections counts the failures that would otherwise have ended the load,
+	// and LongestPause is the longest time in which requests were made and none was accepted.
+	FailedConnections uint64        `json:"failed_connections"`
+	LongestPause      time.Duration `json:"longest_pause_ns"`
 	// FirstFailure is the error of the first failed request.
 	FirstFailure string `json:"first_failure,omitempty"`
 

@@ -1,6 +1,7 @@
 package load
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -41,9 +42,12 @@ type sender struct {
 	accepted, refused, failed atomic.Uint64
 	measured, payload         uint64
 	repeated, unadvised       uint64
+	refused429, due, queued   uint64
+	failedConnections         uint64
+	failuresInRow             int
 
 	mu          sync.Mutex // guards conn and interrupted
-	conn        net.Conn
+	conn        net.Conn   // nil while the server cannot be reached
 	interrupted bool
 }
 
@@ -75,6 +79,7 @@ func (s *sender) dial(ctx context.Context) error {
 	d := net.Dialer{Timeout: ResponseWait}
 	conn, err := d.DialContext(ctx, "tcp", hostPort(u))
 	if err != nil {
+		s.failedConnections++
 		return err
 	}
 	if u.Scheme == "https" {
@@ -107,60 +112,96 @@ func (s *sender) interrupt() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.interrupted = true
-	s.conn.Close()
+	if s.conn != nil {
+		s.conn.Close()
+	}
 }
 
 func (s *sender) close() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.conn.Close()
+	if s.conn != nil {
+		s.conn.Close()
+		s.conn = nil
+	}
 }
 
 // run makes requests until the load ends, then closes the connection.
-func (s *sender) run() error {
+func (s *sender) run(ctx context.Context) error {
 	defer s.close()
-	failures := 0
 	for {
-		due, waited, ok := s.gen.nextDue()
-		if !ok {
-			return nil
-		}
-		if waited && s.gen.isMeasured(due) {
-			s.lateMax = max(s.lateMax, clock.Now().Sub(due))
-		}
-		if err := s.buildRequest(due); err != nil {
+		due, ok, err := s.nextRequest()
+		if !ok || err != nil {
 			return err
 		}
-		a, err := s.exchange(due)
-		if err == nil {
-			failures = 0
-		} else {
-			failures++
-			if failures == maxFailuresInRow {
-				return fmt.Errorf("bench: %d requests failed in a row: %w", failures, err)
-			}
+		status, err := s.send(ctx, due)
+		if err != nil {
+			return err
 		}
-		if err != nil || a.closing {
-			if err := s.redial(); err != nil {
-				return err
-			}
-		}
-		if s.gen.due == nil && isRefusal(a.status) {
+		if s.gen.due == nil && status/100 != 2 {
 			s.pause()
 		}
 	}
 }
 
-func (s *sender) redial() error {
+// nextRequest waits until a request is due, and builds it. ok is false at the end of the load.
+func (s *sender) nextRequest() (due clock.Moment, ok bool, err error) {
+	l := s.gen
+	if l.options.Bounded {
+		l.turn <- struct{}{} // or all senders would pass together, each with a batch
+		defer func() { <-l.turn }()
+		l.awaitAllowance()
+	}
+	due, waited, ok := l.nextDue()
+	if !ok {
+		return 0, false, nil
+	}
+	err = s.buildRequest(due)
+	if l.due != nil && l.isMeasured(due) {
+		sends := uint64(l.sendsFrom(s.first))
+		s.due += sends
+		if waited {
+			s.lateMax = max(s.lateMax, clock.Now().Sub(due))
+		} else {
+			s.queued += sends
+		}
+	}
+	return due, true, err
+}
+
+// send makes the current request, and returns its status, or 0 without a response. A failed request
+// is only counted. An error means that the load must end.
+func (s *sender) send(ctx context.Context, due clock.Moment) (status int, fatal error) {
+	a, err := s.exchange(ctx, due)
+	switch {
+	case err == nil:
+		s.failuresInRow = 0
+	case ctx.Err() != nil:
+		return 0, ctx.Err() // the server has not failed this request
+	default:
+		s.fail(s.gen.sendsFrom(s.first), err)
+		s.failuresInRow++
+		if s.failuresInRow == maxFailuresInRow {
+			s.failedConnections++ // as to a container's port, which accepts connections without a server
+			fatal = fmt.Errorf("bench: %d requests failed in a row: %w", s.failuresInRow, err)
+		}
+	}
+	if s.conn != nil && (err != nil || a.closing) {
+		fatal = cmp.Or(fatal, s.redial(ctx))
+	}
+	if s.gen.outage != nil {
+		return a.status, nil // the watch decides when to give up
+	}
+	return a.status, fatal
+}
+
+// redial replaces the connection now, so that the next request's latency does not include that.
+func (s *sender) redial(ctx context.Context) error {
 	s.close()
 	if s.gen.ending() {
 		return nil
 	}
-	err := s.dial(context.Background())
-	if errors.Is(err, errInterrupted) {
-		return nil // the load is being stopped
-	}
-	if err != nil {
+	if err := s.dial(ctx); err != nil {
 		return fmt.Errorf("bench: reconnect: %w", err)
 	}
 	return nil
@@ -199,19 +240,28 @@ func (s *sender) buildRequest(due clock.Moment) error {
 }
 
 // exchange sends the request, reads the response and counts it.
-func (s *sender) exchange(due clock.Moment) (response, error) {
+func (s *sender) exchange(ctx context.Context, due clock.Moment) (response, error) {
+	s.gen.outage.noteRequest()
+	if s.conn == nil {
+		if err := s.dial(ctx); err != nil {
+			return response{}, err
+		}
+	}
+	if timeout := s.gen.options.Timeout; timeout > 0 {
+		_ = s.conn.SetDeadline(time.Now().Add(timeout)) // if it fails, so does the write
+	}
 	if _, err := s.conn.Write(s.request); err != nil {
-		s.fail(s.gen.sendsFrom(s.first), err)
-		return response{closing: true}, err
+		return response{}, err
 	}
 	a, buffer, err := readResponse(s.conn, s.readBuffer)
 	s.readBuffer = buffer
 	if err != nil {
-		s.fail(s.gen.sendsFrom(s.first), err)
-		return a, err
+		return response{}, err
 	}
 	at := clock.Now()
-	if accepted := s.count(a); accepted > 0 {
+	accepted := s.count(a)
+	s.gen.outage.noteResponse(a, accepted > 0, at)
+	if accepted > 0 {
 		s.sent = true
 		if s.gen.isMeasured(due) {
 			histogram.Record(s.latency, at.Sub(due))
@@ -236,8 +286,8 @@ func (s *sender) count(a response) (accepted int) {
 			s.accept(i, s.payloadBytes, a.body)
 		}
 		return each
-	case isRefusal(a.status):
-		s.refused.Add(uint64(each))
+	case isRefusal(a.status) && !o.Direct: // a receiver's error is a failure
+		s.refuse(each, a.status)
 		if !a.hasRetryAfter {
 			s.unadvised += uint64(each)
 		}
@@ -282,7 +332,7 @@ func (s *sender) countBatch(a response) (accepted int) {
 			accepted++
 			s.accept(i, s.payloadBytes/each, item)
 		case isRefusal(status):
-			s.refused.Add(1)
+			s.refuse(1, status)
 		default:
 			s.fail(1, fmt.Errorf("a send in a batch got status %d", status))
 		}
@@ -294,6 +344,13 @@ func (s *sender) countBatch(a response) (accepted int) {
 		s.fail(max(each-seen, 0), fmt.Errorf("read the batch response: %w", err))
 	}
 	return accepted
+}
+
+func (s *sender) refuse(sends, status int) {
+	s.refused.Add(uint64(sends))
+	if status == http.StatusTooManyRequests {
+		s.refused429 += uint64(sends)
+	}
 }
 
 func (s *sender) fail(sends int, err error) {

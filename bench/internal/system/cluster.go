@@ -42,7 +42,7 @@ func StartCluster(ctx context.Context, o Config, accounts int, dir string) (*Sys
 // openCluster starts the processes of a new cluster on loopback, without certificates.
 func openCluster(o Config, dir string) (*harness.Cluster, error) {
 	c, err := harness.NewCluster(harness.ClusterOptions{
-		Program: o.Engine, Dir: dir, Nodes: clusterNodes, Flags: slices.Concat([]string{"--dev"}, o.EngineFlags),
+		Program: o.Engine, Dir: dir, Nodes: clusterNodes, Flags: slices.Concat([]string{"--dev"}, o.EngineFlags), Group: true,
 	})
 	if err != nil {
 		return nil, err

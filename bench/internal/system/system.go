@@ -21,13 +21,14 @@ import (
 
 // Config holds the options for starting a system.
 type Config struct {
-	Engine      []string // command that runs harepost
-	EngineFlags []string // extra flags for serve
-	Env         []string // extra variables for serve
-	Child       []string // command that runs a child process
-	CA          string   // extra PEM roots for the forwarder
-	Resolver    string   // the forwarder's name server
-	Pprof       bool     // make the engine serve profiles
+	Engine      []string      // command that runs harepost
+	EngineFlags []string      // extra flags for serve
+	Env         []string      // extra variables for serve
+	Child       []string      // command that runs a child process
+	CA          string        // extra PEM roots for the forwarder
+	Resolver    string        // the forwarder's name server
+	Timeout     time.Duration // of the forwarder's attempts; 0: none
+	Pprof       bool          // make the engine serve profiles
 }
 
 // A System is the subject of a round: an engine, a cluster, a forwarder or an external server.
@@ -104,7 +105,7 @@ func (s *System) Metrics(ctx context.Context) (Metrics, error) {
 
 // StartForwarder starts the log-only forwarder with its log in dir, or without dir the stateless one.
 func StartForwarder(ctx context.Context, o Config, workers int, dir string) (*System, error) {
-	name, options := report.Forwarder, forwarder.Options{Workers: workers, CA: o.CA, Resolver: o.Resolver}
+	name, options := report.Forwarder, forwarder.Options{Workers: workers, CA: o.CA, Resolver: o.Resolver, Timeout: o.Timeout}
 	if dir != "" {
 		name, options.LogPath = report.LogOnly, filepath.Join(dir, "forwarder.log")
 	}
@@ -139,6 +140,7 @@ func StartEngine(ctx context.Context, name string, o Config, accounts int, dir s
 		return nil, err
 	}
 	server.AdminToken = adminToken
+	server.Group = true // after Ctrl-C, the load must end before the server does
 	server.ID = fmt.Sprintf("%s (%s)", name, o.Engine[0])
 	pprofAddr := ""
 	if o.Pprof {

@@ -148,7 +148,7 @@ func (b *behaviour) set(name, value string) (err error) {
 	case "capacity":
 		b.capacity, err = parseCapacity(value)
 	default:
-		err = errors.New("unknown option")
+		err = errors.New("unknown option: want delay, fail, fail-first, retry-after, drip or capacity")
 	}
 	return err
 }

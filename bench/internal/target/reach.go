@@ -12,8 +12,9 @@ import (
 )
 
 // A Reach describes the first attempts at a receiver, whatever it responded to them. Except for
-// OnTime, it covers the time since [Receiver.Measure].
+// Tried and OnTime, it covers the time since [Receiver.Measure].
 type Reach struct {
+	Tried harness.Sequences `json:"tried"` // the sends that have had an attempt
 	// OnTime holds the sends whose first attempt came within [Options.Deadline].
 	OnTime  harness.Sequences   `json:"on_time"`
 	Latency report.Distribution `json:"latency"`
@@ -84,7 +85,7 @@ func (l *reachLog) reset() {
 }
 
 func (l *reachLog) report() *Reach {
-	r := &Reach{OnTime: l.onTime.Export(), Latency: l.latency.Load().Distribution()}
+	r := &Reach{Tried: l.seen.Export(), OnTime: l.onTime.Export(), Latency: l.latency.Load().Distribution()}
 	for i := range l.lanes {
 		if host := &l.lanes[i]; host.late.Load() > r.Worst.Late {
 			r.Worst = HostReach{host.reached.Load(), host.late.Load(), host.maxInFlight.Load()}

@@ -45,6 +45,8 @@ type Options struct {
 	Authority string
 	// Deadline, if set, makes the receiver record when first attempts come; see [Reach].
 	Deadline time.Duration
+	// Behaviour, if set, applies to all requests, whatever their paths. First attempts are then recorded too.
+	Behaviour string
 	// Listen is the address[:port] of a single host. Default: 127.0.0.1 and a free port.
 	Listen string
 	// ParkedConns bounds the connections held by black holes; more are closed. Default: 16,384.
@@ -112,7 +114,7 @@ type Receiver struct {
 	behaviours     behaviours
 	seen           *harness.SequenceSet // sends that got a 200
 	numbers        arrivalNumbers
-	reach          *reachLog // nil without a Deadline
+	reach          *reachLog // nil without a Deadline or a Behaviour
 	stats          *statistics
 	newest         []atomic.Uint32 // per destination: the highest sequence number seen, plus 1
 	strangers      atomic.Uint64   // payloads without a mark of this run
@@ -133,7 +135,7 @@ type Counters struct {
 	// Connections counts the connections accepted, also those without a request.
 	Connections uint64 `json:"connections"`
 	// Reached counts the sends that had an attempt. Late counts those since Measure whose first
-	// attempt missed the deadline. Both need Options.Deadline.
+	// attempt missed the deadline. Both need Options.Deadline or Options.Behaviour.
 	Reached uint64 `json:"reached"`
 	Late    uint64 `json:"late"`
 	// Exhausted counts the times that a connection had to wait for a file descriptor.
@@ -147,7 +149,7 @@ type Report struct {
 	LastArrival clock.Moment        `json:"last_arrival"`
 	Latency     report.Distribution `json:"latency"`
 	Timeline    Timeline            `json:"timeline"`
-	Reach       *Reach              `json:"reach,omitempty"` // nil without Options.Deadline
+	Reach       *Reach              `json:"reach,omitempty"` // nil without Options.Deadline or Options.Behaviour
 }
 
 // NewReceiver listens on free ports and serves until Close.
@@ -168,7 +170,7 @@ func NewReceiver(o Options) (*Receiver, error) {
 	}
 	r.http = loopback.NewHTTP("receiver", r.handle)
 	r.closing, r.interrupt = context.WithCancel(context.Background())
-	if o.Deadline > 0 {
+	if o.Deadline > 0 || o.Behaviour != "" {
 		r.reach = newReachLog(o.Deadline, len(r.newest))
 	}
 	if o.TLSTargets > 0 {
@@ -205,7 +207,7 @@ func (r *Receiver) addEndpoint(index int, at netip.AddrPort) error {
 		l = siteListener{d, r.sites}
 	}
 	r.serving.Go(func() { r.failed <- r.http.Serve(l) })
-	return nil
+	return r.Switch(index, r.options.Behaviour)
 }
 
 // Targets returns the receiver's URLs, ordered by port and then by host.
@@ -306,7 +308,7 @@ func (r *Receiver) Measure() {
 	}
 }
 
-// Recent returns the latencies since the last call by the same reader, 0 or 1. The reader's first
+// Recent returns the latencies since the last call by the same reader, without buckets. The reader's first
 // call starts the recording.
 func (r *Receiver) Recent(reader int) report.Distribution {
 	all := histogram.New(3)
@@ -317,7 +319,9 @@ func (r *Receiver) Recent(reader int) report.Distribution {
 		all.Merge(s.recent[reader])
 		s.recent[reader].Reset()
 	})
-	return histogram.Summarize(all)
+	d := histogram.Summarize(all)
+	d.Buckets = nil
+	return d
 }
 
 // Report returns everything recorded so far.

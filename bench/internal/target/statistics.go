@@ -38,6 +38,7 @@ type statistics struct {
 	shards [8]shard
 }
 
+// A shard takes 128 bytes, so that each mutex has a cache line of its own.
 type shard struct {
 	mu      sync.Mutex
 	counts  Counts
@@ -45,7 +46,6 @@ type shard struct {
 	latency *hdrhistogram.Histogram
 	recent  [RecentReaders]*hdrhistogram.Histogram // since each reader's last call; nil before its first
 	steps   []uint32                               // requests per timeline step
-	_       [8]byte                                // keep the mutexes on cache lines of their own
 }
 
 func newStatistics(began clock.Moment) *statistics {
@@ -134,5 +134,10 @@ func (t *statistics) counts() (c Counts) {
 	return c
 }
 
-// RecentReaders is the number of independent callers of Receiver.Recent.
-const RecentReaders = 2
+// The independent callers of Receiver.Recent.
+const (
+	OwnSamples   = iota // the timeline of the receiver's load
+	OtherSamples        // the timeline of a load beside it
+	Phases              // the phases of a scenario
+	RecentReaders
+)
