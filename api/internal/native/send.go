@@ -2,6 +2,7 @@ package native
 
 import (
 	"cmp"
+
 	"github.com/valyala/fasthttp"
 
 	"github.com/harepost/harepost/api/internal/jsonenc"

@@ -60,7 +60,7 @@ var (
 	}
 	message = Profile{
 		Signer: EndpointSecrets,
-		raise:  "respond before doing slow work", // customers read it,
+		raise:  "respond before doing slow work", // customers read it
 	}
 	qstash = Profile{
 		Signer: QStashKeys, Unpaced: true, MayBeJob: true, ReportsRequest: true, maxTimeout: maxJobTimeout,

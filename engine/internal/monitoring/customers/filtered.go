@@ -9,7 +9,6 @@ import (
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/state"
-	"github.com/harepost/harepost/internal/polling"
 	"github.com/harepost/harepost/internal/private"
 )
 
@@ -32,52 +31,70 @@ func (s *Service) countFiltered(a account.ID, ep *fanout.Endpoint) (f filtered, 
 	if ep.Filter == nil || ep.Disabled {
 		return f, nil
 	}
-	now, skip := s.core.Now(), fanout.Skip{Endpoint: ep.ID, Reason: fanout.SkippedFiltered}
-	q := state.HistoryQuery{Account: a, App: ep.App, Now: now, Filter: fanout.Filter{After: ep.UpdatedAt, Before: now.Add(day)}}
-	f.since = ep.UpdatedAt
+	now := s.core.Now()
 	err = s.core.Read(func(st *state.State) error {
-		q.Cursor.Limit = maxBypassed
-		sent, err := st.History().MessagesOfEndpoint(&q, ep.ID)
-		if i := slices.IndexFunc(sent.Items, func(p state.StoredProgress) bool {
-			return p.Message.ReplayFrom != state.NeverReplayed && !slices.Contains(p.Message.Skipped, skip)
-		}); i >= 0 {
-			f.since = sent.Items[i].Message.ID.Time()
-		}
-		if ep.Polling && err == nil { // its messages are in no endpoint's index
-			var t polling.Tail
-			if t, err = st.History().Polls(private.Key{}).Tail(a, ep.ID); t.Time().After(f.since) {
-				f.since = t.Time()
-			}
-		}
-		if dayAgo := now.Add(-day); err != nil || f.since.After(dayAgo) && f.since.After(ep.UpdatedAt) {
-			return err
-		} else if dayAgo.After(ep.UpdatedAt) {
-			q.Filter.After = dayAgo
-		}
-		q.Cursor.Limit = maxFiltered
-		if !ep.OfInbox { // whose types also select longer ones
-			q.Filter.EventTypes = ep.EventTypes
-		}
-		offered, err := st.History().Messages(&q)
-		for i := range offered.Items {
-			switch m := &offered.Items[i]; {
-			case m.ReplayFrom == state.NeverReplayed:
-			case slices.Contains(m.Skipped, skip), droppedLater(st, m, ep.ID):
-				f.count++
-				if f.count > 1 {
-					continue
-				}
-				if _, err := st.History().PayloadOf(m, now.UnixMilli()); err == nil {
-					f.sample = fanout.IDOf(m.ID)
-				}
-			case ep.Subscribes(m.EventType, m.Channels) && m.ID.Time().After(ep.UpdatedAt): // its delivery is still in memory
-				f.count = 0
-				return err
-			}
+		f.since, err = lastPassed(st, a, ep, now)
+		hasPassedToday := f.since.After(now.Add(-day)) && f.since.After(ep.UpdatedAt)
+		if err == nil && !hasPassedToday {
+			f.count, f.sample, err = countDropped(st, a, ep, now)
 		}
 		return err
 	})
 	return f, err
+}
+
+// sinceChange returns the query for the newest messages after an endpoint's last change.
+func sinceChange(a account.ID, ep *fanout.Endpoint, now time.Time, limit int) *state.HistoryQuery {
+	q := &state.HistoryQuery{Account: a, App: ep.App, Now: now, Filter: fanout.Filter{After: ep.UpdatedAt, Before: now.Add(day)}}
+	q.Cursor.Limit = limit
+	return q
+}
+
+// lastPassed returns when an endpoint's filter last passed a message, or else when the endpoint was changed.
+func lastPassed(st *state.State, a account.ID, ep *fanout.Endpoint, now time.Time) (time.Time, error) {
+	last := ep.UpdatedAt
+	sent, err := st.History().MessagesOfEndpoint(sinceChange(a, ep, now, maxBypassed), ep.ID)
+	if i := slices.IndexFunc(sent.Items, func(p state.StoredProgress) bool {
+		return p.Message.ReplayFrom != state.NeverReplayed && !slices.Contains(p.Message.Skipped, fanout.Skip{Endpoint: ep.ID, Reason: fanout.SkippedFiltered})
+	}); i >= 0 {
+		last = sent.Items[i].Message.ID.Time()
+	}
+	if err != nil || !ep.Polling {
+		return last, err
+	}
+	tail, err := st.History().Polls(private.Key{}).Tail(a, ep.ID) // polled messages are in no endpoint's index
+	if tail.Time().After(last) {
+		last = tail.Time()
+	}
+	return last, err
+}
+
+// countDropped counts the messages of the last day that an endpoint's filter has dropped; see filtered.
+func countDropped(st *state.State, a account.ID, ep *fanout.Endpoint, now time.Time) (count int, sample fanout.ID, _ error) {
+	q := sinceChange(a, ep, now, maxFiltered)
+	if dayAgo := now.Add(-day); dayAgo.After(ep.UpdatedAt) {
+		q.Filter.After = dayAgo
+	}
+	if !ep.OfInbox { // whose types also select longer ones
+		q.Filter.EventTypes = ep.EventTypes
+	}
+	offered, err := st.History().Messages(q)
+	for i := range offered.Items {
+		switch m := &offered.Items[i]; {
+		case m.ReplayFrom == state.NeverReplayed:
+		case slices.Contains(m.Skipped, fanout.Skip{Endpoint: ep.ID, Reason: fanout.SkippedFiltered}), droppedLater(st, m, ep.ID):
+			count++
+			if count > 1 {
+				continue
+			}
+			if _, err := st.History().PayloadOf(m, now.UnixMilli()); err == nil {
+				sample = fanout.IDOf(m.ID)
+			}
+		case ep.Subscribes(m.EventType, m.Channels) && m.ID.Time().After(ep.UpdatedAt): // its delivery is still in memory
+			return 0, sample, err
+		}
+	}
+	return count, sample, err
 }
 
 // droppedLater reports whether an endpoint's filter has dropped a message after its acceptance.
