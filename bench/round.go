@@ -134,15 +134,19 @@ func (b *Measurement) Finish(ctx context.Context, number int) (r report.Round, e
 	if err := b.fetchArrivals(); err != nil {
 		return r, err
 	}
+	if rest := b.Testbed.recentLatency(); rest != nil { // the sends that have arrived after the last sample
+		b.Timeline = append(b.Timeline, report.Sample{AtMS: b.Arrivals.LastArrival.Sub(b.began).Milliseconds(), Values: rest})
+	}
 	r = b.result(number)
 	err = b.explainMissing(ctx, &r)
 	return r, err
 }
 
 // Salvage takes the place of Finish after an error or an interruption, and waits for nothing. The round
-// has no values if nothing has been measured.
+// has no values if less than a second has been measured, because its rates would be noise.
 func (b *Measurement) Salvage(ctx context.Context, number int) report.Round {
-	if b.Generated.MeasuredTime == 0 || b.Loaded.Counts.At <= b.Before.Counts.At || b.fetchArrivals() != nil {
+	isTooShort := b.Generated.MeasuredTime < min(time.Second, b.Plan.Generator.Duration)
+	if isTooShort || b.Loaded.Counts.At <= b.Before.Counts.At || b.fetchArrivals() != nil {
 		return report.Round{}
 	}
 	b.Settled, _ = b.Testbed.Snapshot(ctx, child.DoCounts) // a system that has exited has no costs in the round
@@ -165,9 +169,10 @@ func (b *Measurement) RunLoad(ctx context.Context, notify func(report.Sample)) (
 		return err
 	}
 	b.running, b.began = g, clock.Now()
+	b.Testbed.recentLatency() // starts the recording
 	length := b.Plan.Generator.Warmup + b.Plan.Generator.Duration
 	sampling := StartSampler(ctx, b.Testbed, length, g.Progress, func(s report.Sample) {
-		b.Testbed.addRecentLatency(s)
+		maps.Copy(s.Values, b.Testbed.recentLatency())
 		notify(s)
 	})
 	defer func() { b.Timeline = sampling.Finish() }()

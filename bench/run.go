@@ -64,7 +64,8 @@ func Run(ctx context.Context, s Scenario, w io.Writer) error {
 func hasEmptyRound(r *report.Report) bool {
 	return slices.ContainsFunc(r.Rounds, func(round report.Round) bool {
 		accepted, known := round.Values[report.Accepted]
-		return known && accepted == 0 && !round.Incomplete
+		isExplained := round.Incomplete || round.System == report.Direct && round.Values[report.Failed] > 0 // by the receiver's behaviour
+		return known && accepted == 0 && !isExplained
 	})
 }
 

@@ -120,13 +120,14 @@ func (r *Sampler) sample(l Snapshot, latest load.Progress) report.Sample {
 	return s
 }
 
-// addRecentLatency adds the latency of the arrivals since the last call to a sample.
-func (s *Testbed) addRecentLatency(sample report.Sample) {
+// recentLatency returns the latency of the arrivals since its last call, as the values of a sample, or nil.
+func (s *Testbed) recentLatency() map[string]float64 {
 	var recent report.Distribution
-	if err := s.Receiver.Call(child.Request{Do: child.DoRecent, Reader: target.OwnSamples}, &recent); err == nil && recent.Count > 0 {
-		sample.Values[report.RecentP99], _ = recent.At(99)
-		sample.Values[report.RecentMax] = recent.MaxMS
+	if err := s.Receiver.Call(child.Request{Do: child.DoRecent, Reader: target.OwnSamples}, &recent); err != nil || recent.Count == 0 {
+		return nil
 	}
+	p99, _ := recent.At(99)
+	return map[string]float64{report.RecentP99: p99, report.RecentMax: recent.MaxMS}
 }
 
 // CopyGauges copies the gauges that a report needs from a system's metrics to values.

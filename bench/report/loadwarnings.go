@@ -10,8 +10,8 @@ const (
 	reachedShare = 0.95
 	// minShortfall is the number of sends by which the two ends of a short round can lower its count.
 	minShortfall = 5
-	// longPauseMS is the time without a 202 that gets a warning even if no request has failed.
-	longPauseMS = 1000
+	// A time without a 202 gets a warning from longPauseMS on, or from shortPauseMS on if requests have failed.
+	shortPauseMS, longPauseMS = 200, 1000
 )
 
 // loadWarnings warns where a system did not get or take the load that was asked for.
@@ -42,7 +42,8 @@ func (r *Report) loadWarnings() (out []string) {
 func (round Round) pauseWarning() string {
 	v := round.Values
 	isLong := v[LongestPause] >= longPauseMS && !round.Overload
-	if v[LongestPause] == 0 || !isLong && v[Failed]+v[FailedConnections] == 0 {
+	isOutage := v[FailedConnections] > 0 || v[Failed] > 0 && v[LongestPause] >= shortPauseMS
+	if v[LongestPause] == 0 || !isLong && !isOutage {
 		return ""
 	}
 	arrivals := "every accepted send has arrived"

@@ -236,8 +236,8 @@ const (
 	LimitedShare      = "at_destination_limit_percent" // of the time, with --receiver-behaviour
 
 	// The latencies of the sends that have arrived since the previous sample.
-	RecentP99 = "arrival_p99_ms"
-	RecentMax = "arrival_max_ms"
+	RecentP99 = "recent_arrival_p99_ms"
+	RecentMax = "recent_arrival_max_ms"
 
 	// The states that a server at --url reports for the sends of Lost, or for a sample of them.
 	MissingPending = "missing_pending"

@@ -26,7 +26,7 @@ func (r *Report) summary() (title string, cards []card) {
 		}
 	}
 	lost, _ := r.losses()
-	detail := "accepted sends, in the whole run"
+	detail := "of the accepted sends, in the whole run"
 	if rest := r.total(Lost) - lost + r.total(UnderWay); rest > 0 {
 		detail += "; " + quantity(rest, "") + " others had not arrived at its end"
 	}

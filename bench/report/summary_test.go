@@ -33,7 +33,7 @@ func TestSummaryShowsFastestLoadOfSystemUnderTest(t *testing.T) {
 rate        31,001 sends accepted a second
             31,000 deliveries a second
 latency     9.00 ms to the arrival at p99; p50 2.00 ms, p99.9 12.0 ms, max 30.0 ms
-lost        0 accepted sends, in the whole run
+lost        0 of the accepted sends, in the whole run
 `
 	check(head + "CPU         0.0250 cores for each 1,000 deliveries a second\n")
 	delete(r.Rounds[2].Values, CPU)

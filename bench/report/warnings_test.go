@@ -37,7 +37,7 @@ func TestWarnings(t *testing.T) {
 	}
 	check("only 75.0 of the 200 sends a second that were asked for were accepted\n", with(false, map[string]float64{AskedRate: 200, AcceptedRate: 75}))
 	check("raise --connections", with(false, map[string]float64{AskedRate: 200, AcceptedRate: 75, BusyShare: 99}))
-	check("", with(false, map[string]float64{AskedRate: 200, AcceptedRate: 195, LongestPause: 40, LimitedShare: 20}))
+	check("", with(false, map[string]float64{AskedRate: 200, AcceptedRate: 195, LongestPause: 40, Failed: 1, LimitedShare: 20}))
 	check("", with(false, map[string]float64{AskedRate: 1, AcceptedRate: 0.9, Accepted: 12}))
 	check("15 of the sends were refused (5 with 429, 10 with 503)", with(false, map[string]float64{Refused: 3, Refused429: 1, Refused503: 2}))
 	check("", with(true, map[string]float64{AskedRate: 200, AcceptedRate: 75, Refused: 3, Refused503: 3}))

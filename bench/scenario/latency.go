@@ -131,7 +131,7 @@ func (l *Latency) saturation(ctx context.Context, s *bench.Session) (float64, er
 // addOverhead reports the difference in arrival latency from a direct POST.
 func (l *Latency) addOverhead(s *bench.Session, load report.Load) {
 	own, direct := s.Rounds(l.SystemUnderTest(), load), s.Rounds(report.Direct, load)
-	if len(direct) == 0 {
+	if report.Pool(direct, bench.LatencyArrival).Count == 0 {
 		return
 	}
 	for _, percent := range []float64{50, 99} {

@@ -216,7 +216,7 @@ func TestBenchCallsOnlyUnknownSendsLost(t *testing.T) {
 
 	values, text := r.runWithLosses(sends("50", once), progressHooks{probed: r.blockSecondHost, asking: r.awaitDeadLetters})
 	wantAll(report.MissingFailed, values)
-	wantBenchTexts(t, text, "0 pending", "missing (connection_", "!LOST", "!lost")
+	wantBenchTexts(t, text, "0 pending", "missing (connection_", "!LOST", "lost 0 ")
 
 	values, text = r.runWithLosses(sends("50", once), progressHooks{probed: r.blockSecondHost, asking: r.forgetDeliveries})
 	wantAll(report.MissingUnknown, values)

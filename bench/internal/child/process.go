@@ -31,15 +31,15 @@ type Process struct {
 }
 
 // Start starts a child in a role and sends it its options. If ready is not nil, it waits for
-// the child's first line and decodes it into ready. ctx bounds only that wait, and Ctrl-C does not
-// reach the child, so that an interrupted run can still ask it for its results.
+// the child's first line and decodes it into ready. ctx bounds only that wait, and a child outlives
+// the first Ctrl-C, so that an interrupted run can still ask it for its results.
 func Start(ctx context.Context, child []string, role string, options, ready any) (*Process, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
 	p := &Process{role: role, cmd: exec.Command(child[0], append(slices.Clone(child[1:]), role)...)}
 	p.cmd.Stderr = &p.stderr
-	p.cmd.SysProcAttr = harness.ProcessAttributes(true)
+	p.cmd.SysProcAttr = harness.ProcessAttributes(false)
 	in, err := p.cmd.StdinPipe()
 	if err != nil {
 		return nil, fmt.Errorf("bench: start the %s: %w", role, err)

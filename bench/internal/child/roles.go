@@ -13,6 +13,7 @@ import (
 
 	"github.com/prometheus/procfs"
 
+	"github.com/harepost/harepost/bench/internal/clock"
 	"github.com/harepost/harepost/bench/internal/customer"
 	"github.com/harepost/harepost/bench/internal/forwarder"
 	"github.com/harepost/harepost/bench/internal/load"
@@ -36,7 +37,7 @@ func Run(ctx context.Context, role string, in io.Reader, out io.Writer) error {
 	case RoleReceiver:
 		err = lines.receiver()
 	case RoleForwarder:
-		err = lines.forwarder()
+		err = lines.forwarder(ctx)
 	case RoleGenerator:
 		err = lines.generator(ctx)
 	case RoleCustomer:
@@ -80,7 +81,7 @@ func (t pipe) serve(ready any, handle func(Request) (any, error)) error {
 	}
 }
 
-func (t pipe) forwarder() error {
+func (t pipe) forwarder(ctx context.Context) error {
 	var o forwarder.Options
 	if err := t.dec.Decode(&o); err != nil {
 		return err
@@ -91,7 +92,7 @@ func (t pipe) forwarder() error {
 	}
 	err = t.serve(ServerReady{f.Addr()}, func(q Request) (any, error) {
 		if q.Do == DoProfile {
-			return struct{}{}, profileSelf(q.Path, q.Duration)
+			return struct{}{}, profileSelf(ctx, q.Path, q.Duration)
 		}
 		return nil, fmt.Errorf("unknown request %q", q.Do)
 	})
@@ -179,7 +180,7 @@ func (t pipe) trivial() error {
 }
 
 // profileSelf writes a CPU profile of this process over the next d.
-func profileSelf(path string, d time.Duration) error {
+func profileSelf(ctx context.Context, path string, d time.Duration) error {
 	file, err := os.Create(path)
 	if err != nil {
 		return err
@@ -187,7 +188,7 @@ func profileSelf(path string, d time.Duration) error {
 	if err := pprof.StartCPUProfile(file); err != nil {
 		return errors.Join(err, file.Close())
 	}
-	<-time.After(d)
+	_ = clock.Sleep(ctx, d) // the parent knows of an interruption
 	pprof.StopCPUProfile()
 	return file.Close()
 }

@@ -18,16 +18,28 @@ type outageWatch struct {
 	awaySince    clock.Moment // the first request since the server's last response, or 0
 	pausedSince  clock.Moment // the first request since the last accepted send, or 0
 	longestPause time.Duration
+	brokenAt     clock.Moment
 }
 
-func (w *outageWatch) noteRequest() {
+// noteRequest returns when a connection has last broken, or 0.
+func (w *outageWatch) noteRequest() (brokenAt clock.Moment) {
 	if w == nil {
-		return
+		return 0
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	now := clock.Now()
 	w.awaySince, w.pausedSince = cmp.Or(w.awaySince, now), cmp.Or(w.pausedSince, now)
+	return w.brokenAt
+}
+
+func (w *outageWatch) noteBreak() {
+	if w == nil {
+		return
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.brokenAt = clock.Now()
 }
 
 func (w *outageWatch) noteResponse(a response, isAccepted bool, now clock.Moment) {

@@ -1,10 +1,15 @@
 package load
 
 import (
+	"net/http"
+	"net/http/httptest"
 	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/harepost/harepost/bench/harness"
+	"github.com/harepost/harepost/test/must"
 )
 
 func TestOnlyAServerThatDoesNotRespondIsAway(t *testing.T) {
@@ -51,4 +56,26 @@ func TestBoundedLoadMakesOnlyTheAllowedSends(t *testing.T) {
 	if err != nil || g.Attempted != 3 {
 		t.Errorf("%d sends, %v", g.Attempted, err)
 	}
+}
+
+func TestIdleConnectionsFailNoSendsAfterARestart(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusAccepted) }))
+	defer server.Close()
+	o := openLoad(server.URL, 1, time.Second)
+	o.Connections = 8
+	writer, err := newRequestWriter(o)
+	must.NoError(t, err)
+	l := &generator{options: o, writer: writer, accepted: harness.NewSequenceSet(), outage: new(outageWatch)}
+	senders, err := l.connect(t.Context())
+	must.NoError(t, err)
+	for range 2 {
+		for _, s := range senders {
+			must.NoError(t, s.buildRequest(0))
+			_, err := s.send(t.Context(), 0)
+			must.NoError(t, err)
+			defer s.close()
+		}
+		server.CloseClientConnections()
+	}
+	must.Equal(t, "failed sends", l.progress(senders).Failed, 1)
 }

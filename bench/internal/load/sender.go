@@ -35,6 +35,7 @@ type sender struct {
 
 	latency       *hdrhistogram.Histogram
 	lateMax       time.Duration
+	connectedAt   clock.Moment
 	firstMeasured uint64 // see Result
 	draws         uint32 // counter that seeds the decision to repeat
 
@@ -90,7 +91,7 @@ func (s *sender) dial(ctx context.Context) error {
 	if s.interrupted {
 		return errors.Join(errInterrupted, conn.Close())
 	}
-	s.conn = conn
+	s.conn, s.connectedAt = conn, clock.Now()
 	o := s.gen.options
 	return conn.SetDeadline(time.Now().Add(o.Warmup + o.Duration + 2*ResponseWait))
 }
@@ -180,8 +181,9 @@ func (s *sender) send(ctx context.Context, due clock.Moment) (status int, fatal 
 		return 0, ctx.Err() // the server has not failed this request
 	default:
 		s.fail(s.gen.sendsFrom(s.first), err)
+		s.gen.outage.noteBreak()
 		s.failuresInRow++
-		if s.failuresInRow == maxFailuresInRow {
+		if s.failuresInRow == maxFailuresInRow && !s.gen.options.Direct { // a receiver may fail on purpose
 			s.failedConnections++ // as to a container's port, which accepts connections without a server
 			fatal = fmt.Errorf("bench: %d requests failed in a row: %w", s.failuresInRow, err)
 		}
@@ -241,7 +243,9 @@ func (s *sender) buildRequest(due clock.Moment) error {
 
 // exchange sends the request, reads the response and counts it.
 func (s *sender) exchange(ctx context.Context, due clock.Moment) (response, error) {
-	s.gen.outage.noteRequest()
+	if brokenAt := s.gen.outage.noteRequest(); s.connectedAt < brokenAt {
+		s.close() // or after a restart, each idle connection would fail a send
+	}
 	if s.conn == nil {
 		if err := s.dial(ctx); err != nil {
 			return response{}, err
