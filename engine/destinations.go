@@ -42,7 +42,7 @@ const (
 type Destination = destinations.Destination
 
 // DestinationURLs lists the URLs of a destination that have deliveries, recent attempts or
-// settings. Their Pending field counts only deliveries in memory; more may be on disk.
+// settings. Their Pending field may leave out deliveries that are on disk.
 type DestinationURLs = destinations.DestinationURLs
 
 // Behind describes a healthy destination that falls behind because of its limit on concurrent

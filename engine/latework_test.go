@@ -466,7 +466,7 @@ var lateScenes = []lateScene{
 	}, ""},
 	{"a burst with ids drains at its host's limit", sendWays[:1], doing(func(c *company) {
 		for i := range 700 {
-			c.submit(works, c.toPath(fmt.Sprint("/limited/", i)))
+			c.submit(works, c.toPath(fmt.Sprint("/limited/", i)), func(s *Send) { s.Policy.MaxAttempts = 1000 })
 		}
 	}), ""},
 	{"every run takes 200 s", sendWays[:1], doing(func(c *company) {

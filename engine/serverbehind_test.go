@@ -111,13 +111,13 @@ func TestServerIsNotBehindUnlessMoreSlotsWouldHelp(t *testing.T) {
 // The due work falls between two batches, and the reminders keep the backlog growing after the last.
 func TestServerIsBehindWhileBatchesExceedItsSlots(t *testing.T) {
 	withFewSlots(t, func(t *testing.T, c *company) {
-		for second := range 360 {
-			if second%30 == 0 && second <= 240 {
-				c.spread(60, takes(10*time.Second))
+		for second := range 420 {
+			if second%60 == 0 && second <= 240 {
+				c.spread(120, takes(10*time.Second))
 			}
 			c.spread(3, works, tomorrow)
 			letPass(time.Second)
-			if isBehind := slices.ContainsFunc(c.warnings(), isServerBehind); second >= 150 && second < 270 && !isBehind || second >= 340 && isBehind {
+			if isBehind := slices.ContainsFunc(c.warnings(), isServerBehind); second >= 190 && second < 270 && !isBehind || second >= 400 && isBehind {
 				t.Fatalf("after %d s, the warnings are %+v", second, c.warnings())
 			}
 		}

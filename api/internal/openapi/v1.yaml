@@ -1210,7 +1210,7 @@ components:
       examples: [{since: '2026-06-10T14:23:10Z', limit: 160, limit_source: default, arrivals_per_second: 1500, attempts_per_second: 796, latency_ms: 201, suggested_parallelism: 460, needs_max_in_flight: false, command: harepost destinations set https://your-app.com:443 --parallelism 460}]
     DestinationURLs:
       x-go: native.urlsJSON
-      description: 'Only on request: the URLs that have deliveries, recent attempts or settings. Their pending counts include only deliveries in memory, so they may be too low.'
+      description: 'Only on request: the URLs that have deliveries, recent attempts or settings. Their pending counts include only deliveries in memory, and for a paused URL up to 10,000 on disk, so they may be too low.'
       examples: [{data: [{destination: https://your-app.com:443/hooks/42, kind: url, pending: 3, in_flight: 0, limit: 1, parallelism: null, rate: null, pace: null, paused: false, breaker: open, probe_at: '2026-06-10T14:23:20Z', retry_after_until: null, oldest_due_at: '2026-06-10T14:23:10Z', oldest_due_age_seconds: 2, success_ratio: 0, p50_ms: 84, p99_ms: 120, failing_since: '2026-06-10T14:22:10Z', last_error: {code: http_status, http_status: 500, at: '2026-06-10T14:23:12Z'}, waiting_for: breaker, held_by: url}], more: 0}]
     DestinationError:
       x-go: native.lastErrorJSON

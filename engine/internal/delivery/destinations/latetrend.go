@@ -41,21 +41,24 @@ func (t *backlogTrend) growthPerSecond() float64 {
 	return float64(t.minutes.backlogs[0]-t.minutes.backlogs[3]) / (3 * time.Minute).Seconds()
 }
 
-// peaks counts the new peaks of a backlog since it became late.
+// peaks counts the new peaks of a backlog since it became late. The count begins anew if it drains after all.
 type peaks struct {
 	first, highest int64 // sizes of the backlog
 	count          int
 	countedAt      time.Time
+	period         time.Duration // the longest between two counted peaks
 }
 
 func (p *peaks) note(backlog int64, now time.Time) {
+	passed := now.Sub(p.countedAt).Abs()
+	hasStopped := p.count >= 2 && passed > 3*p.period // or a long import would warn until it has drained
 	switch {
-	case p.first == 0:
-		p.first = backlog
-	case 2*backlog < p.first: // it drains after all
-		p.count = 0
-	case backlog > p.highest && now.Sub(p.countedAt).Abs() >= peakInterval:
-		p.count, p.countedAt = p.count+1, now
+	case p.first == 0, 2*backlog < p.first, hasStopped:
+		*p = peaks{first: backlog}
+	case backlog > p.highest && p.count == 0:
+		p.count, p.countedAt = 1, now
+	case backlog > p.highest && passed >= peakInterval:
+		p.count, p.countedAt, p.period = p.count+1, now, max(p.period, passed)
 	}
 	p.highest = max(p.highest, backlog)
 }

@@ -56,7 +56,7 @@ type Destination struct {
 }
 
 // DestinationURLs lists the URLs of a destination that have deliveries, recent attempts or
-// settings. Their Pending field counts only deliveries in memory; more may be on disk.
+// settings. Their Pending field may leave out deliveries that are on disk.
 type DestinationURLs struct {
 	List []Destination // at most MaxURLs, those with the most pending first
 	More int           // number of URLs omitted from List
@@ -120,7 +120,7 @@ func (s *Service) Destinations(a account.ID, q DestinationQuery) (page []Destina
 			if !d.Name.IsURL() {
 				p.add(d)
 			} else if q.State == PausedDestination { // its host does not show the pause
-				p.add(s.pausedURL(d))
+				p.add(s.pausedURL(st, d))
 			}
 			return !p.isFull()
 		})

@@ -85,7 +85,7 @@ func (w *serverWatch) observe(latest starvedLanes, now time.Time) serverTrend {
 		if latest.throughput > 0 {
 			t.slotFactor = min(max(headroom*(1+growth/latest.throughput), 2), maxSlotFactor)
 		}
-	case t.pending == 0, t.pending < first.pending, latest.falls > scansPerSpan: // a growing backlog also falls between its batches
+	case t.pending == 0, t.pending < first.pending, latest.falls >= growthSpans*scansPerSpan: // a growing backlog also falls between its batches
 		t.behindSince = time.Time{}
 	}
 	return *t

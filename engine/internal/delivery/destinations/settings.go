@@ -57,6 +57,7 @@ func (s *Service) DestinationsOf(a account.ID, ref DestinationRef) ([]Destinatio
 		return nil, core.ErrNotFound
 	}
 	for i := range list {
+		countStored(st, &list[i])
 		if ref.URLs && ref.Path == "" {
 			s.addURLs(st, a, &list[i])
 		}

@@ -39,6 +39,7 @@ func (s *Service) addURLs(st *state.State, a account.ID, d *Destination) {
 		} else if url.Name == (lane.Name{}) && v.Waiting != (scheduler.ID{}) {
 			url.Name = urlOf(st, a, delivery.ID(v.Waiting))
 		}
+		countStored(st, &url)
 		d.URLs.List = append(d.URLs.List, url)
 	}
 }
@@ -92,14 +93,28 @@ func (s *Service) urlsTo(a account.ID, ref *DestinationRef, list []Destination) 
 }
 
 // pausedURL adds the waiting deliveries to the description of a URL's setting.
-func (s *Service) pausedURL(d *Destination) *Destination {
+func (s *Service) pausedURL(st *state.State, d *Destination) *Destination {
 	_, l := splitURL(d.Account, d.Name)
 	for _, v := range s.inspect().URLs(l) {
 		if v.URL == d.ID {
 			d.Pending = int64(v.Young + v.Held)
 		}
 	}
+	countStored(st, d)
 	return d
+}
+
+// maxCountedPaused bounds the keys that countStored reads.
+const maxCountedPaused = 10_000
+
+// countStored raises the count of a paused URL to its backlog on disk, of which the scheduler has only a page.
+func countStored(st *state.State, d *Destination) {
+	if !d.Paused || d.Pending == 0 || !d.Name.IsURL() {
+		return
+	}
+	_, l := splitURL(d.Account, d.Name)
+	stored, _, _, _ := st.QueuedTo(l, d.ID, state.Position{}, maxCountedPaused) // the count is documented as a lower bound
+	d.Pending = max(d.Pending, int64(len(stored)))
 }
 
 // splitURL returns the target of a URL's name, and the lane of its host.
