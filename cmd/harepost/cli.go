@@ -25,6 +25,7 @@ type cli struct {
 
 	Demo  demo.Cmd   `cmd:"" task:"start" help:"Watch a real server deliver, retry and dead-letter webhooks."`
 	Serve server.Cmd `cmd:"" task:"start" help:"Run the server."`
+	Bench benchCmd   `cmd:"" task:"start" help:"Run a load test: sends a second, latency and lost sends."`
 
 	Send         commands.SendCmd         `cmd:"" task:"send" help:"Create a delivery to a URL, or a batch from a file."`
 	Deliveries   commands.DeliveriesCmd   `cmd:"" task:"send" help:"Inspect, replay, change and cancel deliveries."`
@@ -75,7 +76,6 @@ type cli struct {
 	Lineages        offline.LineagesCmd         `cmd:"" help:"List and delete the backup timelines (lineages) in a backup target."`
 	Scrub           commands.ScrubCmd           `cmd:"" help:"Remove erased data from the disks now (needs the admin token)."`
 	EncryptionKey   offline.EncryptionKeyCmd    `cmd:"" help:"Generate a master key for --encryption-key-file."`
-	Bench           benchCmd                    `cmd:"" help:"Run benchmarks on this machine."`
 	Completion      completionCmd               `cmd:"" help:"Print a completion script for bash, zsh or fish."`
 	Version         version.Cmd                 `cmd:"" help:"Print the version."`
 	Replays         commands.ReplaysCmd         `cmd:"" hidden:"" help:"Another name for jobs."`

@@ -271,7 +271,8 @@ export function verdict(list, extrasOf) {
  */
 function customersSummary({ kind, title, customers = 0 }) {
   if (kind === "endpoint_failing") return count(customers, "failing endpoint");
-  return kind === "dead_letters" ? title : `${title} (${number(customers)})`; // one condition has all dead letters of an account
+  if (kind === "dead_letters") return "Some messages have become dead letters"; // one condition has all dead letters of an account
+  return `${title} (${number(customers)})`;
 }
 
 /**
