@@ -120,13 +120,13 @@ func TestPausedPathKeepsItsCountWhenItsBacklogMovesToDisk(t *testing.T) {
 		ref := DestinationRef{Scheme: "http", Host: "127.0.0.1", Port: 9, Path: "/a"}
 		_, err := c.e.ChangeDestinations(c.t.Context(), c.a, ref, DestinationChange{Paused: new(true)})
 		c.check(err)
-		c.perform(together(burst(600, works, c.toPath("/a")), steady(1, works)), c.submit, 30)
+		c.perform(together(burst(3000, works, c.toPath("/a")), steady(1, works)), c.submit, 30)
 		paused, _, err := c.e.Destinations(c.t.Context(), c.a, DestinationQuery{State: PausedDestination, Limit: 10})
 		c.check(err)
 		hosts, _, err := c.e.Destinations(c.t.Context(), c.a, DestinationQuery{Limit: 10, URLs: true})
 		c.check(err)
 		named, err := c.e.DestinationsOf(c.t.Context(), c.a, ref)
 		c.check(err)
-		must.Equal(c.t, "pending", []int64{paused[0].Pending, hosts[0].URLs.List[0].Pending, named[0].Pending}, []int64{600, 600, 600})
+		must.Equal(c.t, "pending", []int64{paused[0].Pending, hosts[0].URLs.List[0].Pending, named[0].Pending}, []int64{3000, 3000, 3000})
 	})
 }
