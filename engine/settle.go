@@ -6,9 +6,15 @@ import (
 	"github.com/harepost/harepost/internal/private"
 )
 
-// backlogSeconds is how long deliveries stay in memory before they count as a backlog. It is also the response
-// time from which the scheduler treats a receiver as slow.
-const backlogSeconds = 3
+const (
+	// backlogSeconds is how long deliveries stay in memory before they count as a backlog. It is the default
+	// timeout, so that the traffic to a slow receiver is not written twice.
+	backlogSeconds = 10
+
+	// More than burstDeliveries are too many for one batch, and stay for only burstSeconds.
+	burstDeliveries = 10_000
+	burstSeconds    = 3
+)
 
 // backlogSteps tracks the move of a backlog from memory to the disk queues.
 //
@@ -17,6 +23,7 @@ const backlogSeconds = 3
 // node applied them, so that a follower that catches up does not write each delivery twice.
 type backlogSteps struct {
 	applied  [backlogSeconds]uint64 // the index at each of the last seconds, oldest first
+	burst    uint64                 // the last index at which the memory had more than burstDeliveries
 	through  uint64                 // the last entry of the backlog; 0: there is none
 	previous int64                  // see State.SettleStep
 }
@@ -24,8 +31,12 @@ type backlogSteps struct {
 // findBacklog runs on the applier once a second.
 func (c *committer) findBacklog() {
 	b, st := &c.backlog, c.engine.state()
-	if st.HasBacklog(private.Key{}, b.applied[0]) {
-		b.through = b.applied[0]
+	if st.InMemory() > burstDeliveries {
+		b.burst = st.Applied()
+	}
+	through := max(b.applied[0], min(b.applied[backlogSeconds-burstSeconds], b.burst))
+	if st.HasBacklog(private.Key{}, through) {
+		b.through = through
 	}
 	copy(b.applied[:], b.applied[1:])
 	b.applied[backlogSeconds-1] = st.Applied()

@@ -60,15 +60,26 @@ func TestCancellationAfterAMinuteOfBatchesWritesOnlyTheLastSeconds(t *testing.T)
 func TestOnlyALargeBacklogLeavesTheMemoryOfAnIdleServer(t *testing.T) {
 	withStalledImport(t, func(t *testing.T, i stalledImport) {
 		i.batch(100)
-		letPass(10 * time.Second)
+		letPass(20 * time.Second)
 		i.batch(3000)
-		letPass(2 * time.Second)
+		letPass(9 * time.Second)
 		must.Equal(t, "a few old and many recent deliveries in memory", i.e.state().InMemory(), 3100)
 		letPass(3 * time.Second)
 		must.Equal(t, "deliveries of a backlog in memory", i.e.state().InMemory(), 0)
 		list, _, err := i.e.Destinations(t.Context(), i.a, DestinationQuery{Limit: 1})
 		must.NoError(t, err)
 		must.Equal(t, "pending at the destination", list[0].Pending, 3100)
+	})
+}
+
+func TestBurstLeavesTheMemorySoonerWithItsLastPart(t *testing.T) {
+	withStalledImport(t, func(t *testing.T, i stalledImport) {
+		for range 3 {
+			i.batch(burstDeliveries * 2 / 5)
+			letPass(time.Second)
+		}
+		letPass((burstSeconds + 1) * time.Second)
+		must.Equal(t, "deliveries in memory", i.e.state().InMemory(), 0)
 	})
 }
 
@@ -83,7 +94,7 @@ func TestBacklogStaysInMemoryOnAFullDisk(t *testing.T) {
 			return nil
 		}))
 		must.Equal(t, "deliveries in memory on a full disk", i.e.state().InMemory(), 3000)
-		letPass(5 * time.Second)
+		letPass(12 * time.Second)
 		must.Equal(t, "deliveries in memory once it has space", i.e.state().InMemory(), 0)
 	})
 }
