@@ -80,6 +80,11 @@ func TestNoAndOffMeanNoDryRun(t *testing.T) {
 	t.Parallel()
 	s := startShop(t)
 	body := fmt.Sprintf(`{"since":%q}`, time.Now().Add(-time.Hour).Format(time.RFC3339))
-	s.do("POST", erpPath+"/recover?dry_run=no", s.key, body).want(202)
-	s.do("POST", erpPath+"/replay-missing?dry_run=off", s.key, body).want(202)
+	for _, route := range []string{"/recover?dry_run=no", "/replay-missing?dry_run=off"} {
+		// do would reject these spellings, because the document keeps a boolean for generated clients.
+		const request = "POST %s HTTP/1.1\r\nHost: localhost\r\nAuthorization: Bearer %s\r\nConnection: close\r\nContent-Type: application/json\r\nContent-Length: %d\r\n\r\n%s"
+		if got := s.raw(fmt.Sprintf(request, erpPath+route, s.key, len(body), body)); !strings.HasPrefix(got, "HTTP/1.1 202") {
+			t.Errorf("%s: %s", route, got)
+		}
+	}
 }
