@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"maps"
+	"net/http"
 	"slices"
 	"strings"
 	"time"
@@ -23,6 +24,9 @@ const (
 
 	maxLanes      = 1 << 15 // of an account, in each map of its laneResults
 	maxURLStreaks = 8       // of a lane
+
+	// sharedLimitURLs is the number of URLs with 429 from which their host's rate limit is the likely cause.
+	sharedLimitURLs = 4
 )
 
 // A Streak is a run of failed attempts without a success. Its times are Unix milliseconds.
@@ -96,6 +100,7 @@ func (c *Collector) countResult(e *state.Entry) {
 	url, _ := delivery.ReadURLHash(record) // the attempt has decoded the record
 	isURL := func(s URLStreak) bool { return s.URL == url }
 	if at.Succeeded {
+		f.forgetSharedLimit()
 		if f.LastSuccess, f.Whole, f.URLs = at.At, (Streak{}), slices.DeleteFunc(f.URLs, isURL); len(f.URLs) == 0 {
 			delete(r.failing, destination)
 			r.noteSuccess(destination, at.At)
@@ -118,6 +123,21 @@ func (c *Collector) countResult(e *state.Entry) {
 	s.Isolated = s.Isolated || s.First != 0 && s.First < f.LastSuccess && f.LastSuccess <= at.At
 	s.add(at, code, made.HTTPStatus)
 	f.Whole.add(at, code, made.HTTPStatus)
+}
+
+// forgetSharedLimit drops the streaks of 429 if many URLs have one. A host's limit refuses whichever URL comes
+// next, so one can be unlucky for minutes. The scheduler knows such a limit too, but not in a new term.
+func (f *FailingLane) forgetSharedLimit() {
+	isLimited := func(s URLStreak) bool { return s.HTTPStatus == http.StatusTooManyRequests }
+	limited := 0
+	for _, s := range f.URLs {
+		if isLimited(s) {
+			limited++
+		}
+	}
+	if limited >= sharedLimitURLs {
+		f.URLs = slices.DeleteFunc(f.URLs, isLimited)
+	}
 }
 
 func (r *laneResults) noteSuccess(destination uint64, at int64) {
