@@ -122,8 +122,8 @@ func (r *Sampler) sample(l Snapshot, latest load.Progress) report.Sample {
 
 // recentLatency returns the latency of the arrivals since its last call, as the values of a sample, or nil.
 func (s *Testbed) recentLatency() map[string]float64 {
-	var recent report.Distribution
-	if err := s.Receiver.Call(child.Request{Do: child.DoRecent, Reader: target.OwnSamples}, &recent); err != nil || recent.Count == 0 {
+	recent, err := s.Recent(target.OwnSamples)
+	if err != nil || recent.Count == 0 {
 		return nil
 	}
 	p99, _ := recent.At(99)

@@ -199,6 +199,12 @@ func (s *Testbed) Counts() (c target.Counters, err error) {
 	return c, s.Receiver.Call(child.Request{Do: child.DoCounts}, &c)
 }
 
+// Recent returns the latencies of the arrivals since a reader's last call; see target.Receiver.Recent.
+func (s *Testbed) Recent(reader int) (d report.Distribution, err error) {
+	err = s.Receiver.Call(child.Request{Do: child.DoRecent, Reader: reader}, &d)
+	return d, err
+}
+
 // A Snapshot is the state of a testbed at one moment.
 type Snapshot struct {
 	Counts      target.Counters

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/bench"
-	"github.com/harepost/harepost/bench/internal/child"
 	"github.com/harepost/harepost/bench/internal/clock"
 	"github.com/harepost/harepost/bench/internal/histogram"
 	"github.com/harepost/harepost/bench/internal/load"
@@ -254,15 +253,13 @@ func (o *Outage) bringBack(ctx context.Context, f, other *runningFlow, found *ou
 
 // phase returns the arrival p99 since the previous call.
 func (f *runningFlow) phase() (float64, error) {
-	var recent report.Distribution
-	err := f.Testbed.Receiver.Call(child.Request{Do: child.DoRecent, Reader: target.Phases}, &recent)
+	recent, err := f.Testbed.Recent(target.Phases)
 	return histogram.Quantile(recent, 99), err
 }
 
 // addRecent adds this flow's recent arrival p99 to a sample of another flow.
 func (f *runningFlow) addRecent(s report.Sample) {
-	var recent report.Distribution
-	if err := f.Testbed.Receiver.Call(child.Request{Do: child.DoRecent, Reader: target.OtherSamples}, &recent); err == nil && recent.Count > 0 {
+	if recent, err := f.Testbed.Recent(target.OtherSamples); err == nil && recent.Count > 0 {
 		s.Values[report.BesideP99] = histogram.Quantile(recent, 99)
 	}
 }
