@@ -126,6 +126,25 @@ func TestBusyURLShowsWhetherALimitConcernsItsWholeHost(t *testing.T) {
 	}
 }
 
+func TestRandomRefusalsAreNotTakenForALimitOfTheirHost(t *testing.T) {
+	u := newOrdinaryURL(t, 1, sometimes(0.3, refuses(Throttled, time.Second), steady(workTime)))
+	u.hasIDs = true
+	u.traffic(100, 1, 120)
+	if wait := u.longestWait(); wait > 0 {
+		t.Errorf("a first attempt waited %v", wait)
+	}
+}
+
+// A pause of the whole host after each 429 would leave it one request a second.
+func TestFixedRetryAfterOfAMinuteDoesNotStarveAHost(t *testing.T) {
+	u := newOrdinaryURL(t, 1, tokenBucket(20, 10, time.Minute))
+	u.hasIDs = true
+	u.traffic(50, 1, 120) // the limit needs 180 s more for this
+	if took := u.drain(); took > 360 || u.healthy != u.sent {
+		t.Errorf("%d dead letters, and the backlog took %.0f s", u.sent-u.healthy, took)
+	}
+}
+
 func TestFailuresOtherThan429NeverCountAgainstAnotherURL(t *testing.T) {
 	for _, v := range []Verdict{Erred, Overloaded, Faulty} {
 		u := newOrdinaryURL(t, 1, limited(20, workTime, v, time.Second))
