@@ -115,11 +115,11 @@ func parseBehaviour(path string) (*behaviour, error) {
 	for word := range strings.SplitSeq(words, ",") {
 		name, value, _ := strings.Cut(word, "=")
 		if seen[name] {
-			return nil, fmt.Errorf("behaviour %.80q: %q occurs twice", path, name)
+			return nil, fmt.Errorf("behaviour %.80q: %q occurs twice", words, name)
 		}
 		seen[name] = true
 		if err := b.set(name, value); err != nil {
-			return nil, fmt.Errorf("behaviour %.80q: %s: %w", path, name, err)
+			return nil, fmt.Errorf("behaviour %.80q: %s: %w", words, name, err)
 		}
 	}
 	return b, nil

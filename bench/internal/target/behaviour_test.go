@@ -40,7 +40,7 @@ func TestParseBehaviourRejectsInvalidInput(t *testing.T) {
 		}
 	}
 	check("", "unknown option")
-	check("explode=1", "unknown option")
+	check("explode=1", `behaviour "explode=1": explode: unknown option`)
 	check("group=16", "from 0 to 15")
 	check("group=1,group=1", "twice")
 	check("delay=-1s", "not above 0")
