@@ -81,7 +81,8 @@ func TestNewConnectionsDisplaceIdleOnesKeylessFirst(t *testing.T) {
 
 func TestIdleTimeoutClosesConnection(t *testing.T) {
 	t.Parallel()
-	s := startServer(t, Options{IdleTimeout: 50 * time.Millisecond, ReadTimeout: time.Hour}, nil)
+	// The timeout also limits the wait for the first request, which a busy machine delays.
+	s := startServer(t, Options{IdleTimeout: time.Second, ReadTimeout: time.Hour}, nil)
 	c := s.openWith("")
 	s.wantStatus(c, "/healthz", "", 200)
 	wantClosed(t, c)
