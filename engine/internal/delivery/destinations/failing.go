@@ -124,8 +124,9 @@ func (r *Reporter) reportFailing(s *condition.Survey, explained map[state.Lane]b
 			continue
 		}
 		subject, text := r.subject(f.Account, f.Name)
+		verb := "destinations get"
 		if !whole.IsFailing {
-			text = "A URL of " + text
+			text, verb = "A URL of "+text, verb+" --urls"
 		}
 		cause := streak.Code
 		if streak.HTTPStatus != 0 {
@@ -133,7 +134,7 @@ func (r *Reporter) reportFailing(s *condition.Survey, explained map[state.Lane]b
 		}
 		c := condition.Condition{
 			Kind: condition.DestinationFailing, Subject: subject, Count: pending, Code: streak.Code, Receiver: subject.ID,
-			Cause: text + " is failing: " + cause + waiting(pending), Command: condition.Command("destinations get", subject.ID),
+			Cause: text + " is failing: " + cause + waiting(pending), Command: condition.Command(verb, subject.ID),
 		}
 		if !isListed { // as after a restart, when only its dead letters are left
 			c.Command = condition.Command("deliveries list --destination", subject.ID)
