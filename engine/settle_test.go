@@ -2,6 +2,7 @@ package engine
 
 import (
 	"errors"
+	"fmt"
 	"net/http"
 	"slices"
 	"testing"
@@ -139,5 +140,32 @@ func TestPausedPathKeepsItsCountWhenItsBacklogMovesToDisk(t *testing.T) {
 		named, err := c.e.DestinationsOf(c.t.Context(), c.a, ref)
 		c.check(err)
 		must.Equal(c.t, "pending", []int64{paused[0].Pending, hosts[0].URLs.List[0].Pending, named[0].Pending}, []int64{3000, 3000, 3000})
+		resumed, err := c.e.ChangeDestinations(c.t.Context(), c.a, ref, DestinationChange{Paused: new(false), Rate: new(0.01)})
+		c.check(err)
+		if resumed[0].Pending < 3000-1 {
+			c.t.Errorf("%d are pending when the path is resumed", resumed[0].Pending)
+		}
+	})
+}
+
+func TestFixedPathDoesNotWaitBehindABacklogToPathsWithIDs(t *testing.T) {
+	withCompany(t, func(c *company) {
+		c.limit(DestinationChange{Rate: new(5.0)})
+		for n := range 100 {
+			c.submit(works, c.toPath(fmt.Sprint("/v1/orders/", n)))
+		}
+		f := func(path string, delay time.Duration, arrives bool) {
+			s := c.newSend(works)
+			s.Target, s.NotBefore = targetOf(c.t, clinicHost+path), time.Now().Add(delay)
+			sent, err := c.e.Send(c.t.Context(), c.a, s)
+			c.check(err)
+			letPass(delay + time.Second)
+			d, err := c.e.Delivery(c.t.Context(), c.a, sent.ID, ReadOptions{})
+			c.check(err)
+			must.Equal(c.t, "arrival at "+path, d.Status == StatusDelivered, arrives)
+		}
+		f("/v1/reset?user=7", 0, true)
+		f("/v1/orders/100", 0, false)
+		f("/remind", 12*time.Second, true)
 	})
 }
