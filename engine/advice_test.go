@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/internal/condition"
+	"github.com/harepost/harepost/test/harnesstest"
 )
 
 // bulkCommand matches the commands that select pending deliveries by a filter.
@@ -68,6 +69,7 @@ func TestAdviceOfEveryKindSparesOtherWork(t *testing.T) {
 }
 
 func TestAdviceOfEveryFailureSelectsOnlyItsSubject(t *testing.T) {
+	harnesstest.Long(t)
 	repaired := lateScene{"an outage ends", allWays[2:], together(downFor(250), repeated(5, burst(1, works))), "-"}
 	for _, scene := range append([]lateScene{repaired}, lateScenes...) {
 		if scene.want == "" || strings.HasPrefix(scene.want, "only ") {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/test/harnesstest"
 	"github.com/harepost/harepost/test/must"
 	"github.com/harepost/harepost/transport"
 )
@@ -64,6 +65,7 @@ func chatLimit() func() time.Duration {
 }
 
 func TestBurstToChatServiceNeverWaitsForMinutes(t *testing.T) {
+	harnesstest.Long(t)
 	simulateLimit(t, chatLimit(), func(t *testing.T, s *limitedShop, _ fanout.ID) {
 		for burst := 10; burst <= 40; burst += 5 {
 			s.createMany(burst)
@@ -75,6 +77,7 @@ func TestBurstToChatServiceNeverWaitsForMinutes(t *testing.T) {
 }
 
 func TestFiveShortPausesPrecedeTheWholeSchedule(t *testing.T) {
+	harnesstest.Long(t)
 	simulateLimit(t, always(20*time.Second), func(t *testing.T, s *limitedShop, ep fanout.ID) {
 		msg := s.create("{}")
 		elapse(50 * time.Second)

@@ -117,6 +117,9 @@ func withoutRetryAfter(r receiver) receiver {
 }
 
 func TestRandomFailuresDelayNoFirstAttempt(t *testing.T) {
+	if testing.Short() {
+		t.Skip("long: make test-long runs it")
+	}
 	failures := map[string]receiver{
 		"500": refuses(Erred, 0), "503": refuses(Overloaded, 0), "429": refuses(Throttled, 0),
 		"closed connection": dead, "refused connection": unreachable, "timeout": timesOut,

@@ -251,6 +251,9 @@ func TestRetriesStartOnTimeBesideFailingURLs(t *testing.T) {
 }
 
 func TestProbesOfManyDeadHostsAreBounded(t *testing.T) {
+	if testing.Short() {
+		t.Skip("long: make test-long runs it")
+	}
 	const hosts = 20_000
 	w := newSim(t, 1, Options{TripAfter: 1})
 	for n := range uint64(hosts) {

@@ -24,6 +24,9 @@ func completionWords(t *testing.T, line ...string) []string {
 }
 
 func TestCompletionMatchesParser(t *testing.T) {
+	if testing.Short() {
+		t.Skip("long: make test-long runs it")
+	}
 	f := func(want string, line ...string) {
 		t.Helper()
 		if got := strings.Join(completionWords(t, line...), " "); got != want {

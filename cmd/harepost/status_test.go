@@ -182,6 +182,9 @@ func (s *shop) statusJSON(flags string, want int) (report statusJSON) {
 }
 
 func TestStatusShowsEveryKindRaisedAndCleared(t *testing.T) {
+	if testing.Short() {
+		t.Skip("long: make test-long runs it")
+	}
 	s := openStage(t)
 	const anonymous = "--admin-token="
 	s.run("accounts create other", exit.OK)

@@ -57,20 +57,20 @@ var scripts = rapid.Custom(func(t *rapid.T) script {
 const scriptVariable = "HAREPOST_MODEL_SCRIPT"
 
 func TestEveryDeliveryArrivesOrVisiblyFailsAndAllViewsAgree(t *testing.T) {
-	checkScripts(t, scripts, 20)
+	checkScripts(t, scripts, 40)
 }
 
 func TestServerThatDropsDataKeepsItsInvariants(t *testing.T) {
-	checkScripts(t, oldScripts, 6)
+	checkScripts(t, oldScripts, 12)
 }
 
-// checkScripts plays n random scripts with -short and otherwise twice as many, unless -rapid.checks
+// checkScripts plays n random scripts, or a quarter of them with -short, unless -rapid.checks
 // or scriptVariable is set.
 func checkScripts(t *testing.T, scripts *rapid.Generator[script], n int) {
 	if !hasChecksFlag {
-		checks := 2 * n
+		checks := n
 		if testing.Short() {
-			checks = 5 * n // rapid then plays a fifth
+			checks = 5 * n / 4 // rapid then plays a fifth
 		}
 		must.NoError(t, flag.Set("rapid.checks", strconv.Itoa(checks)))
 	}

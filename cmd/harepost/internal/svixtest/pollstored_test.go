@@ -10,6 +10,7 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/offline"
 	"github.com/harepost/harepost/internal/polling"
 	"github.com/harepost/harepost/test/cmdtest"
+	"github.com/harepost/harepost/test/harnesstest"
 	"github.com/harepost/harepost/test/must"
 	"github.com/harepost/harepost/test/svixuser"
 )
@@ -139,6 +140,7 @@ func TestEndpointOfListenDoesNotChangeTheApplication(t *testing.T) {
 }
 
 func TestConsumerIsBehindBeforeTheSizeLimitDropsItsMessages(t *testing.T) {
+	harnesstest.Long(t)
 	s, org := serve(t)
 	p := newPoller(org.NewApp())
 	p.poll("away" + fromLatest)
