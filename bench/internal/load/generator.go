@@ -118,7 +118,8 @@ func Generate(ctx context.Context, o Options, notify func(Progress)) (_ Result, 
 	<-ended
 	endNow()
 	pacing.Wait()
-	err = cmp.Or(senders[0].awaitServer(ctx), context.Cause(ctx))
+	err = senders[0].awaitServer(ctx)
+	err = cmp.Or(context.Cause(ctx), err) // an interrupted send reports only that it was canceled
 	fail(nil)
 	watching.Wait()
 	return l.result(senders, began, measured), err
