@@ -77,8 +77,10 @@ func (w *serverWatch) observe(latest starvedLanes, now time.Time) serverTrend {
 		t.pending = max(t.pending, s.pending)
 	}
 
+	// Another task counts the falls, and can reset and raise the count between two scans.
+	hasRisen := latest.falls == 0 || latest.falls < w.scans[len(w.scans)-2].falls
 	switch {
-	case w.keepsGrowing() && latest.lag >= minLag && latest.falls == 0:
+	case w.keepsGrowing() && latest.lag >= minLag && hasRisen:
 		t.behindSince = cmp.Or(t.behindSince, now)
 		growth := float64(latest.pending-first.pending) / (growthSpans * scansPerSpan * MetricsInterval).Seconds()
 		t.slotFactor = 2

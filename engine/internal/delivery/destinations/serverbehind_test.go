@@ -38,6 +38,19 @@ func TestServerIsBehindWhileItsBacklogKeepsGrowing(t *testing.T) {
 	check(false, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 0, 0, 0)
 }
 
+// The scan for late work has its own timer, so it can run twice between two scans of the lanes.
+func TestServerIsBehindIfItsDueWorkHasRisenBetweenTwoScans(t *testing.T) {
+	for lastFalls, want := range map[int32]bool{0: true, 1: true, 5: false, 6: false} {
+		var w serverWatch
+		for i, falls := range []int32{3, 4, 5, 0, 1, 2, 3, 4, 5, lastFalls} {
+			w.observe(starvedLanes{pending: int64(i + 1), lag: minLag, falls: falls}, time.Unix(1_800_000_000, 0))
+		}
+		if got := !w.trend.behindSince.IsZero(); got != want {
+			t.Errorf("behind after 5 falls and then %d: %t", lastFalls, got)
+		}
+	}
+}
+
 func TestServerBehindNamesOneCause(t *testing.T) {
 	check := func(cpuWait time.Duration, lacksFiles bool, wantLimit, wantAdvice string) {
 		t.Helper()
