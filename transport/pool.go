@@ -269,7 +269,7 @@ func (p *pool) close() {
 }
 
 // newLRU returns a cache of size entries, at least one. Its owner provides locking.
-func newLRU[K comparable, V any](size int) *simplelru.LRU[K, V] {
+func newLRU[K comparable, V any](size int) simplelru.LRUCache[K, V] {
 	cache, _ := simplelru.NewLRU[K, V](max(1, size), nil) // only a size below 1 is an error
 	return cache
 }

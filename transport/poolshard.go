@@ -17,8 +17,8 @@ type poolShard struct {
 	idle   atomic.Int64 // len(slots), for readers without the lock
 
 	mu     sync.Mutex
-	stacks *simplelru.LRU[destination, *idleStack] // in the order of their latest returns
-	slots  []idleSlot                              // all idle connections, in no order
+	stacks simplelru.LRUCache[destination, *idleStack] // in the order of their latest returns
+	slots  []idleSlot                                  // all idle connections, in no order
 
 	_ cpu.CacheLinePad
 }

@@ -78,7 +78,7 @@ type resolver struct {
 
 	mu       sync.Mutex
 	closed   bool
-	cache    *simplelru.LRU[string, cached]
+	cache    simplelru.LRUCache[string, cached]
 	calls    map[string]*lookupCall // bounded by maxCalls
 	maxCalls int
 	shares   map[uint64]*lookupShare // of the owners that have calls

@@ -29,7 +29,7 @@ import (
 // as signing a small body.
 type signers struct {
 	mu    sync.Mutex
-	cache *simplelru.LRU[string, *signer]
+	cache simplelru.LRUCache[string, *signer]
 }
 
 // signerEntries is the number of secrets whose HMAC states are cached. A signing account uses

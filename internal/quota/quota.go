@@ -31,7 +31,7 @@ type Limiter[K comparable] struct {
 	rate Rate
 
 	mu      sync.Mutex
-	buckets *simplelru.LRU[K, *bucket]
+	buckets simplelru.LRUCache[K, *bucket]
 }
 
 type bucket struct {

@@ -40,8 +40,8 @@ type Pool struct {
 	confinement confinement
 
 	mu      sync.Mutex
-	scripts *simplelru.LRU[string, standing]  // by Job.Key
-	owners  *simplelru.LRU[uint64, time.Time] // until when their new scripts count as slow
+	scripts simplelru.LRUCache[string, standing]  // by Job.Key
+	owners  simplelru.LRUCache[uint64, time.Time] // until when their new scripts count as slow
 }
 
 // A standing is the recent behavior of an endpoint's script.

@@ -59,7 +59,7 @@ type Cache struct {
 	do func(*transport.Request, *transport.Result)
 
 	mu      sync.Mutex
-	entries *simplelru.LRU[[16]byte, *entry] // by revision
+	entries simplelru.LRUCache[[16]byte, *entry] // by revision
 }
 
 // An entry is the state of one credential. Cache.mu guards all but client, which

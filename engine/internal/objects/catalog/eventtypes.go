@@ -34,7 +34,7 @@ var operationalTypes = []fanout.EventType{
 	{Name: IngestPrefix + fanout.AttemptRecovered, Description: "A received message was delivered after four or more failures."},
 }
 
-func (s *store) types() Objects[fanout.EventType] {
+func typesOf(s *store) Objects[fanout.EventType] {
 	return Objects[fanout.EventType]{s, record.EventType}
 }
 
@@ -43,13 +43,13 @@ func (s *store) typeLock(a account.ID) *sync.RWMutex { return &s.typeLocks[strip
 
 // EventType returns an event type, even if it is archived.
 func (s eventTypes) EventType(_ context.Context, a account.ID, name string) (fanout.EventType, error) {
-	return s.types().Get(a, name)
+	return typesOf(s.store).Get(a, name)
 }
 
 // EventTypes returns a page of the event types for which keep is true. A nil keep selects all.
 // keep must not call the Service.
 func (s eventTypes) EventTypes(_ context.Context, a account.ID, c fanout.Cursor[string], keep func(*fanout.EventType) bool) (fanout.Page[fanout.EventType], error) {
-	return s.types().List(a, c, keep)
+	return typesOf(s.store).List(a, c, keep)
 }
 
 // CreateEventType creates an event type or replaces an archived one. Any other type with the same
@@ -70,7 +70,7 @@ func (s eventTypes) CreateEventType(ctx context.Context, a account.ID, t fanout.
 func (s eventTypes) UpdateEventType(ctx context.Context, a account.ID, name string, upsert bool, change func(*fanout.EventType) error) (t fanout.EventType, created bool, err error) {
 	s.typeLock(a).RLock()
 	defer s.typeLock(a).RUnlock()
-	t, created, err = s.types().Update(ctx, a, name, upsert, func(t *fanout.EventType, now time.Time) error {
+	t, created, err = typesOf(s.store).Update(ctx, a, name, upsert, func(t *fanout.EventType, now time.Time) error {
 		createdAt := t.CreatedAt
 		if err := checkPathName("name", name); err != nil && createdAt.IsZero() {
 			return err
@@ -92,7 +92,7 @@ func (s eventTypes) DeleteEventType(ctx context.Context, a account.ID, name stri
 	if expunge {
 		s.typeLock(a).RLock()
 		defer s.typeLock(a).RUnlock()
-		return s.types().Delete(ctx, a, name)
+		return typesOf(s.store).Delete(ctx, a, name)
 	}
 	_, _, err := s.UpdateEventType(ctx, a, name, false, func(t *fanout.EventType) error {
 		t.Archived = true

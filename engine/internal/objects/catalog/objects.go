@@ -15,6 +15,9 @@ import (
 
 // Objects reads and changes the objects of one kind, by the result of the kind's ID. It is for
 // kinds that need no index. It is safe for concurrent use.
+//
+// A service does not keep it in a field or return it from a method. Otherwise every package that
+// names the engine would compile its methods again.
 type Objects[T any] struct {
 	store *store
 	kind  *record.Kind[T]

@@ -39,24 +39,20 @@ type Service struct{ opts Options }
 // New returns a Service.
 func New(o Options) *Service { return &Service{o} }
 
-func (s *Service) credentials() catalog.Objects[credential.Stored] {
-	return catalog.ObjectsOf(s.opts.Catalog, record.Credentials)
-}
-
 // Credential returns a stored credential, or ErrNotFound.
 func (s *Service) Credential(a account.ID, name string) (credential.Stored, error) {
-	return s.credentials().Get(a, name)
+	return catalog.ObjectsOf(s.opts.Catalog, record.Credentials).Get(a, name)
 }
 
 // Credentials returns a page of an account's credentials, by name.
 func (s *Service) Credentials(a account.ID, c fanout.Cursor[string]) (fanout.Page[credential.Stored], error) {
-	return s.credentials().List(a, c, nil)
+	return catalog.ObjectsOf(s.opts.Catalog, record.Credentials).List(a, c, nil)
 }
 
 // PutCredential creates or replaces a credential. The next attempts of pending sends use it. It works
 // while the disk is full if it replaces one, because a backlog may need it to drain.
 func (s *Service) PutCredential(ctx context.Context, a account.ID, name string, c credential.Credential) (_ credential.Stored, created bool, err error) {
-	return s.credentials().Edit(ctx, a, name, true, func(stored *credential.Stored, now time.Time, e catalog.Edit) error {
+	return catalog.ObjectsOf(s.opts.Catalog, record.Credentials).Edit(ctx, a, name, true, func(stored *credential.Stored, now time.Time, e catalog.Edit) error {
 		if stored.Name == "" {
 			stored.Name, stored.CreatedAt = name, now
 		} else {
@@ -70,11 +66,7 @@ func (s *Service) PutCredential(ctx context.Context, a account.ID, name string, 
 
 // DeleteCredential deletes a credential. The attempts of pending sends that name it fail.
 func (s *Service) DeleteCredential(ctx context.Context, a account.ID, name string) error {
-	return s.credentials().Delete(ctx, a, name)
-}
-
-func (s *Service) formats() catalog.Objects[record.SignatureFormat] {
-	return catalog.ObjectsOf(s.opts.Catalog, record.SignatureFormats)
+	return catalog.ObjectsOf(s.opts.Catalog, record.Credentials).Delete(ctx, a, name)
 }
 
 // SignatureFormat returns an account's own format, or nil. The caller must not modify it.
@@ -99,7 +91,7 @@ func (c *SecretChange) apply(secrets *[]account.Secret, now time.Time) (err erro
 
 // SetSignatureFormat sets an account's format, which must be valid. A nil secret keeps the stored one.
 func (s *Service) SetSignatureFormat(ctx context.Context, a account.ID, f sigformat.Format, secret *SecretChange) (*record.SignatureFormat, error) {
-	stored, _, err := s.formats().Update(ctx, a, "", true, func(stored *record.SignatureFormat, now time.Time) error {
+	stored, _, err := catalog.ObjectsOf(s.opts.Catalog, record.SignatureFormats).Update(ctx, a, "", true, func(stored *record.SignatureFormat, now time.Time) error {
 		stored.Format, stored.UpdatedAt = f, now
 		return secret.apply(&stored.Secrets, now)
 	})
@@ -108,7 +100,7 @@ func (s *Service) SetSignatureFormat(ctx context.Context, a account.ID, f sigfor
 
 // DeleteSignatureFormat deletes an account's format with its secret. Endpoints keep theirs.
 func (s *Service) DeleteSignatureFormat(ctx context.Context, a account.ID) error {
-	return s.formats().Delete(ctx, a, "")
+	return catalog.ObjectsOf(s.opts.Catalog, record.SignatureFormats).Delete(ctx, a, "")
 }
 
 // SetFormatSecret sets the secret with which an endpoint's requests are signed in the account's format.

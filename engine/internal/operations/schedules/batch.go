@@ -11,6 +11,7 @@ import (
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/internal/core"
+	"github.com/harepost/harepost/engine/internal/objects/catalog"
 	"github.com/harepost/harepost/engine/internal/stored/record"
 	"github.com/harepost/harepost/internal/cron"
 )
@@ -268,7 +269,7 @@ func (s *Service) RunNow(ctx context.Context, a account.ID, id string) (made del
 		if err := cmp.Or(s.core.Space.Ready(), s.admit(a)); err != nil {
 			return err
 		}
-		if st.schedule, err = s.schedules.Get(a, id); err != nil {
+		if st.schedule, err = catalog.ObjectsOf(s.catalog, record.Schedules).Get(a, id); err != nil {
 			return err
 		}
 		if st.schedule.SkipIfPending {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/internal/objects/catalog"
 	"github.com/harepost/harepost/engine/internal/stored/record"
 	"github.com/harepost/harepost/engine/lane"
 	"github.com/harepost/harepost/engine/state"
@@ -133,7 +134,7 @@ func (s *Service) reportOne(a account.ID, read *stored, now time.Time, add func(
 // receiverOf returns the destination of a schedule's runs, or "" if its send cannot be read.
 func (s *Service) receiverOf(a account.ID, id string) string {
 	var rec delivery.Record
-	send, err := s.sends.Get(a, id)
+	send, err := catalog.ObjectsOf(s.catalog, record.ScheduledSends).Get(a, id)
 	if err != nil || (&delivery.Row{Record: send.Record}).DecodeRecord(&rec) != nil {
 		return ""
 	}
@@ -190,7 +191,7 @@ func (s *Service) failedRuns(a account.ID, v *record.Schedule) (planned []time.T
 	if len(planned) < failingRuns {
 		return nil, nil
 	}
-	send, err := s.sends.Get(a, v.ID)
+	send, err := catalog.ObjectsOf(s.catalog, record.ScheduledSends).Get(a, v.ID)
 	if isGone(err) {
 		return nil, nil
 	}

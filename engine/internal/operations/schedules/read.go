@@ -10,6 +10,7 @@ import (
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/core"
+	"github.com/harepost/harepost/engine/internal/objects/catalog"
 	"github.com/harepost/harepost/engine/internal/stored/amend"
 	"github.com/harepost/harepost/engine/internal/stored/record"
 	"github.com/harepost/harepost/engine/state"
@@ -71,7 +72,7 @@ func (s *Service) Get(ctx context.Context, a account.ID, id string, o ReadOption
 
 // read returns a stored schedule, with its next time by this node's zone rules.
 func (s *Service) read(k key) (record.Schedule, error) {
-	v, err := s.schedules.Get(k.account, k.id)
+	v, err := catalog.ObjectsOf(s.catalog, record.Schedules).Get(k.account, k.id)
 	if err == nil {
 		applyZoneRules(&v)
 	}
@@ -84,7 +85,7 @@ const maxPageBytes = 1 << 20
 // List returns up to limit schedules in the order of their ids, starting after an id. next is the id
 // after which the following page starts, or empty.
 func (s *Service) List(ctx context.Context, a account.ID, after string, limit int, o ReadOptions) (list []Schedule, next string, err error) {
-	page, err := s.schedules.List(a, fanout.Cursor[string]{From: after, Limit: limit}, nil)
+	page, err := catalog.ObjectsOf(s.catalog, record.Schedules).List(a, fanout.Cursor[string]{From: after, Limit: limit}, nil)
 	if err != nil {
 		return nil, "", err
 	}

@@ -43,10 +43,7 @@ type Service struct {
 	intake    Intake
 	isRunning func(delivery.ID) bool // an attempt is in flight
 
-	catalog   *catalog.Service
-	schedules catalog.Objects[record.Schedule]
-	sends     catalog.Objects[record.ScheduledSend]
-	bodies    catalog.Objects[record.Blob]
+	catalog *catalog.Service
 
 	locks   keylock.Locks[key] // taken before the catalog's
 	table   timetable
@@ -64,11 +61,8 @@ type Service struct {
 func New(c *core.Core, objects *catalog.Service, in Intake, isRunning func(delivery.ID) bool) *Service {
 	s := &Service{
 		core: c, intake: in, isRunning: isRunning, changed: make(chan struct{}, 1), runs: make(map[string]*metrics.Counter),
-		catalog:   objects,
-		schedules: catalog.ObjectsOf(objects, record.Schedules),
-		sends:     catalog.ObjectsOf(objects, record.ScheduledSends),
-		bodies:    catalog.ObjectsOf(objects, record.ScheduledBodies),
-		errors:    c.Metrics.Set.NewCounter("harepost_schedule_errors_total"),
+		catalog: objects,
+		errors:  c.Metrics.Set.NewCounter("harepost_schedule_errors_total"),
 	}
 	for _, outcome := range [...]string{record.RunMade, record.RunSkipped, record.RunMissed} {
 		s.runs[outcome] = c.Metrics.Set.NewCounter(`harepost_schedule_runs_total{outcome="` + outcome + `"}`)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/internal/delivery/destinations"
+	"github.com/harepost/harepost/engine/internal/objects/catalog"
 	"github.com/harepost/harepost/engine/internal/stored/amend"
 	"github.com/harepost/harepost/engine/internal/stored/record"
 	"github.com/harepost/harepost/engine/wire"
@@ -53,7 +54,7 @@ func haveSameSend(old, set Settings) bool {
 
 // readSend returns a schedule's template and description. The caller must hold its lock.
 func (s *Service) readSend(k key, withBody bool) (t Template, description string, err error) {
-	send, err := s.sends.Get(k.account, k.id)
+	send, err := catalog.ObjectsOf(s.catalog, record.ScheduledSends).Get(k.account, k.id)
 	if err != nil {
 		return t, "", err
 	}
@@ -67,7 +68,7 @@ func (s *Service) readSend(k key, withBody bool) (t Template, description string
 	t.Flow.Quota.Limit, t.Flow.Quota.Period = send.Quota, time.Duration(send.QuotaSeconds)*time.Second
 	if withBody && t.BodyBytes > 0 {
 		var body record.Blob
-		body, err = s.bodies.Get(k.account, k.id)
+		body, err = catalog.ObjectsOf(s.catalog, record.ScheduledBodies).Get(k.account, k.id)
 		t.Body = body.Data
 	}
 	return t, send.Description, err
