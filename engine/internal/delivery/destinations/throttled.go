@@ -55,6 +55,9 @@ func (r *Reporter) describeThrottling(lane *scheduler.LaneView) string {
 			continue
 		}
 		if reason := throttlingReason(lane, &u.LaneView); reason != "" {
+			if u.HeldBy == scheduler.LaneLevel || lane.Pace > 0 { // all URLs are throttled, and each may have one delivery
+				return formatRate(lane.Throughput) + ", because " + reason
+			}
 			return formatRate(u.Throughput) + ", because " + reason
 		}
 	}

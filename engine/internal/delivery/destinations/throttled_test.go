@@ -25,6 +25,7 @@ func TestThrottlingIsANoticeAfterAMinute(t *testing.T) {
 	}{
 		"429":             {traffic{verdict: always(scheduler.Throttled)}, `to \d+ attempts a minute, because it has refused attempts at a higher rate; .* deliveries wait`},
 		"a limit":         {traffic{verdict: aboveTwo}, `to [\d.]+ attempts a second, because it (has refused|handles no more)`},
+		"a shared limit":  {traffic{verdict: aboveTwo, urls: 20}, `to ([5-9]|1\d)\.\d attempts a second, because it has refused`},
 		"503":             {traffic{verdict: always(scheduler.Overloaded)}, `to \d+ attempts a minute, because failures have opened its circuit breaker`},
 		"default limit":   {traffic{}, ""},
 		"parallelism":     {traffic{limits: scheduler.LaneLimits{Parallelism: 2}}, ""},
