@@ -176,3 +176,17 @@ func TestTrafficThatGrowsPastALimitMakesFewDeadLetters(t *testing.T) {
 		}
 	}
 }
+
+// Each later 429 renews the evidence, so a pause for each would slow the host without end.
+func TestRareRefusalsAfterAShortOverloadDoNotPauseAHost(t *testing.T) {
+	refusal := refuses(Throttled, time.Second)
+	for seed := range uint64(3) {
+		u := newOrdinaryURL(t, seed, outage(seconds(30), seconds(33), refusal, sometimes(0.05, refusal, steady(workTime))))
+		u.hasIDs = true
+		u.traffic(50, 1, 200)
+		u.drain()
+		if wait := u.longestWait(); wait > 10*time.Second {
+			t.Errorf("seed %d: a first attempt waited %v", seed, wait)
+		}
+	}
+}
