@@ -16,7 +16,7 @@ const (
 )
 
 // connect opens a connection to one of addrs, and sets res.RemoteIP and res.Tried.
-func (d *dialer) connect(dest destination, addrs []netip.Addr, deadline time.Time, res *Result) (tcp *net.TCPConn, err error) {
+func (d *dialer) connect(dest destination, addrs []netip.Addr, isRetry bool, deadline time.Time, res *Result) (tcp *net.TCPConn, err error) {
 	switch len(addrs) {
 	case 0: // the proxy resolves the name
 		ctx, cancel := context.WithDeadline(context.Background(), deadline)
@@ -26,7 +26,7 @@ func (d *dialer) connect(dest destination, addrs []netip.Addr, deadline time.Tim
 		res.RemoteIP = addrs[0]
 		tcp, err = d.connectOne(context.Background(), dest, addrs[0], time.Until(deadline))
 	default:
-		r := dialRace{dialer: d, dest: dest, deadline: deadline, order: d.failures.candidates(dest, addrs, d.random)}
+		r := dialRace{dialer: d, dest: dest, deadline: deadline, order: d.failures.candidates(dest, addrs, isRetry, d.random)}
 		result := r.run()
 		tcp, err = result.tcp, result.err
 		res.RemoteIP, addrs = r.order[result.index], r.order[:r.started]

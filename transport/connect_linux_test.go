@@ -178,12 +178,12 @@ func TestRaceSendsOneRequestAndClosesTheLoser(t *testing.T) {
 	}
 }
 
-func TestRetryAvoidsOnlyAnAddressThatHasNotResponded(t *testing.T) {
+func TestRetryAvoidsTheAddressThatHasFailed(t *testing.T) {
 	for response, want := range map[string]struct {
 		machine  string
 		isReused bool
 	}{
-		"not HTTP\r\n\r\n": {machineB, false}, reply(500, ""): {machineA, false}, reply(503, ""): {machineA, false}, reply(429, ""): {machineA, true},
+		"not HTTP\r\n\r\n": {machineB, false}, reply(500, ""): {machineB, false}, reply(503, ""): {machineB, false}, reply(429, ""): {machineA, true},
 	} {
 		f := serveFleet(t, func(_ string, c net.Conn) { responding(always(response))(c) }, machineA, machineB)
 		tr, req := open(t, f.dns.use, func(o *Options) { o.Conns = 10 }), f.request() // no race, however slow the test is
@@ -261,5 +261,20 @@ func TestTrafficStaysSpreadAfterADeploy(t *testing.T) {
 				t.Errorf("after %d times %q, the machines got %v", failures, response, got)
 			}
 		}
+	}
+}
+
+func TestRetryDoesNotReturnToTheMachineThatHasErred(t *testing.T) {
+	f := serveFleet(t, func(machine string, c net.Conn) {
+		responding(always(reply(map[string]int{machineA: 502, machineB: 200}[machine], "", "Connection: close")))(c)
+	}, machineA, machineB)
+	tr, req := open(t, f.dns.use, func(o *Options) { o.Conns = 10 }), f.request()
+	inListedOrder(tr)
+	var got []int
+	for _, req.Attempt = range []int{1, 2, 1} { // first attempts stay spread
+		got = append(got, do(tr, req).Status)
+	}
+	if fmt.Sprint(got) != "[502 200 502]" {
+		t.Errorf("the statuses were %v", got)
 	}
 }

@@ -213,7 +213,7 @@ func (d *dialer) open(dest destination, addrs []netip.Addr, protocols []string, 
 func (d *dialer) openOnce(dest destination, addrs []netip.Addr, protocols []string, q quirks, req *Request, res *Result) (_ *conn, _ *fault, refused bool) {
 	began := time.Now()
 	deadline := req.setupDeadline(res, began)
-	tcp, err := d.connect(dest, addrs, deadline, res)
+	tcp, err := d.connect(dest, addrs, req.Attempt > 1, deadline, res)
 	connected := time.Now()
 	res.Timing.Connect += connected.Sub(began)
 	if err != nil {

@@ -20,7 +20,7 @@ func TestCandidates(t *testing.T) {
 		for _, a := range addrs {
 			list = append(list, netip.MustParseAddr(a))
 		}
-		if got := fmt.Sprint(new(failedAddresses).candidates(destination{}, list, func(n int) int { return turn % n })); got != want {
+		if got := fmt.Sprint(new(failedAddresses).candidates(destination{}, list, false, func(n int) int { return turn % n })); got != want {
 			t.Errorf("%v, turn %d: %s, want %s", addrs, turn, got, want)
 		}
 	}

@@ -356,7 +356,7 @@ func controlHookBlocks(t *testing.T, trap *trap) {
 	tr := guarded(t, quiet)
 	deadline := time.Now().Add(patience)
 	for _, a := range forbiddenAddrs {
-		tcp, err := tr.dialer.connect(destination{port: trap.port}, []netip.Addr{a}, deadline, new(Result))
+		tcp, err := tr.dialer.connect(destination{port: trap.port}, []netip.Addr{a}, false, deadline, new(Result))
 		if tcp != nil {
 			tcp.Close()
 		}
