@@ -28,3 +28,9 @@ func TestDrainedBurstDoesNotHideLaterGrowth(t *testing.T) {
 		t.Errorf("batches from minute 80 on grow it from minute %d to %d", first, last)
 	}
 }
+
+func TestJobInTwoBatchesAndALaterBurstAreNoGrowth(t *testing.T) {
+	if first, last := growingMinutes(func(m int64) int64 { return 200 + 200*min(m/5, 1) + 200*min(m/120, 1) - m }); first != 0 {
+		t.Errorf("the backlog grows from minute %d to %d", first, last)
+	}
+}
