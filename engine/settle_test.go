@@ -169,3 +169,20 @@ func TestFixedPathDoesNotWaitBehindABacklogToPathsWithIDs(t *testing.T) {
 		f("/remind", 12*time.Second, true)
 	})
 }
+
+func TestURLsKeepTheirCountsAndOrderWhenABacklogMovesToDisk(t *testing.T) {
+	withCompany(t, func(c *company) {
+		ref := DestinationRef{Scheme: "http", Host: "127.0.0.1", Port: 9, URLs: true}
+		_, err := c.e.ChangeDestinations(c.t.Context(), c.a, ref, DestinationChange{Paused: new(true)})
+		c.check(err)
+		large := c.toPath("/large")
+		c.perform(together(burst(3000, works, large), burst(250, works, c.toPath("/small")), startingAt(28, burst(50, works, large))), c.submit, 30)
+		hosts, err := c.e.DestinationsOf(c.t.Context(), c.a, ref)
+		c.check(err)
+		ref.Path = "/large"
+		named, err := c.e.DestinationsOf(c.t.Context(), c.a, ref)
+		c.check(err)
+		urls := hosts[0].URLs.List
+		must.Equal(c.t, "pending", []int64{urls[0].Pending, urls[1].Pending, named[0].Pending}, []int64{3050, 250, 3050})
+	})
+}
