@@ -134,8 +134,10 @@ func (b *Measurement) Finish(ctx context.Context, number int) (r report.Round, e
 	if err := b.fetchArrivals(); err != nil {
 		return r, err
 	}
-	if rest := b.Testbed.recentLatency(); rest != nil { // the sends that have arrived after the last sample
-		b.Timeline = append(b.Timeline, report.Sample{AtMS: b.Arrivals.LastArrival.Sub(b.began).Milliseconds(), Values: rest})
+	if n := len(b.Timeline); n > 0 { // the last sample also gets the sends that have arrived after it
+		for name, ms := range b.Testbed.recentLatency() {
+			b.Timeline[n-1].Values[name] = max(b.Timeline[n-1].Values[name], ms)
+		}
 	}
 	r = b.result(number)
 	err = b.explainMissing(ctx, &r)

@@ -108,6 +108,11 @@ func TestForwarderDeliversEverythingOnce(t *testing.T) {
 		if histogram.Quantile(r.Latencies["arrival"], 50) <= 0 || len(r.Timeline) == 0 {
 			t.Errorf("no latencies or no timeline: %+v", r)
 		}
+		for _, sample := range r.Timeline {
+			if _, ok := sample.Values[report.DeliveredRate]; !ok {
+				t.Errorf("a sample has no rate: %+v", sample)
+			}
+		}
 	}
 	if c := found.Ceiling; c == nil || c.RequestsPerSecond <= 0 || c.CPUSecondsPerMillion <= 0 {
 		t.Errorf("the generator's ceiling is %+v", c)
