@@ -492,7 +492,14 @@ func TestRequestToInboxOutlastsElection(t *testing.T) {
 	var posting sync.WaitGroup
 	posting.Go(func() { s.Handler()(&request) })
 	eventually(t, "the request waits", func() bool { return c.timesAsked() == 1 && s.proxy.waiting.Load() == 1 })
-	s.do("GET", "/v1/jobs", "hp_live_x", "").refused(503, "no node leads") // it began later
+	// Not s.do, whose first check against the API's document can take longer than the inbox waits.
+	var later fasthttp.RequestCtx
+	later.Request.SetRequestURI("http://localhost/v1/jobs")
+	later.Request.Header.Set("Authorization", "Bearer hp_live_x")
+	s.Handler()(&later)
+	if body := string(later.Response.Body()); later.Response.StatusCode() != 503 || !strings.Contains(body, "no node leads") {
+		t.Errorf("a later request to the API got %d: %s", later.Response.StatusCode(), body)
+	}
 	c.change(func() { c.standing.Leader = "n3" })
 	posting.Wait()
 	if status := request.Response.StatusCode(); status != 200 || c.timesAsked() != 2 {

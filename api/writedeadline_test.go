@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/valyala/fasthttp"
 
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/test/must"
@@ -32,6 +33,7 @@ func (l pipeListener) Close() error   { close(l); return nil }
 func (l pipeListener) Addr() net.Addr { return &net.UnixAddr{Net: "unix"} }
 
 func TestConnectionIdleBeyondWriteTimeoutGetsEveryResponse(t *testing.T) {
+	new(fasthttp.ResponseHeader).Header() // starts fasthttp's endless goroutine for Date outside the bubble
 	synctest.Test(t, func(t *testing.T) {
 		quiet := slog.New(slog.DiscardHandler)
 		e, err := engine.Open(memDir, engine.Options{FS: memFS{vfs.NewMem()}, Transport: new(slowNetwork), Logger: quiet, LogSegmentBytes: 256 << 10})

@@ -285,6 +285,7 @@ func (a *faultyReceiver) judge(t *testing.T, res *Result) {
 
 func openFiles(t testing.TB) int {
 	t.Helper()
+	time.AfterFunc(time.Hour, func() {}).Stop() // a timer makes the runtime open its poller's files
 	entries, err := os.ReadDir("/proc/self/fd")
 	if err != nil {
 		harnesstest.Missing(t, "no /proc to count open files in: %v", err)
