@@ -96,6 +96,7 @@ func TestFiveShortPausesPrecedeTheWholeSchedule(t *testing.T) {
 }
 
 func TestPauseOfOverAMinuteFollowsTheSchedule(t *testing.T) {
+	harnesstest.Long(t)
 	simulateLimit(t, always(61*time.Second), func(t *testing.T, s *limitedShop, ep fanout.ID) {
 		msg := s.create("{}")
 		elapse(3 * time.Hour)

@@ -74,6 +74,9 @@ func TestDelayedSendDoesNotEndAFailure(t *testing.T) {
 }
 
 func TestEventsLagPostponesOnlyPlannedBacklogs(t *testing.T) {
+	if testing.Short() {
+		t.Skip("long: make test-long runs it")
+	}
 	for name, tc := range map[string]struct {
 		act  act
 		want []int // the warnings after 7 and after 14 minutes

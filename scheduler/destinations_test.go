@@ -72,6 +72,9 @@ func TestLowLimitWith503GetsItsShareOfABacklog(t *testing.T) {
 // Here deliveries arrive a fifth faster than the receiver takes them, and refused ones
 // come back. TestReceivers has endless backlogs without retries.
 func TestPaceStaysAtLimitWhenArrivalsExceedIt(t *testing.T) {
+	if testing.Short() {
+		t.Skip("long: make test-long runs it")
+	}
 	for _, refusal := range []Verdict{Throttled, Overloaded, Erred} {
 		for _, perSecond := range []float64{1, 10, 500} {
 			for _, retryAfter := range []time.Duration{0, time.Second} {
@@ -98,6 +101,9 @@ func TestPaceStaysAtLimitWhenArrivalsExceedIt(t *testing.T) {
 }
 
 func TestPaceIgnoresRefusalsByChance(t *testing.T) {
+	if testing.Short() {
+		t.Skip("long: make test-long runs it")
+	}
 	for _, refusal := range []Verdict{Throttled, Overloaded, Faulty, Erred} {
 		for _, part := range []float64{0.1, 1.0 / 3} {
 			for _, took := range []time.Duration{2 * time.Millisecond, 200 * time.Millisecond} {

@@ -142,6 +142,9 @@ func TestReceivers(t *testing.T) {
 
 // After stalls in which attempts time out, a healthy receiver soon gets all of its traffic again.
 func TestPaceRecoversFromStalls(t *testing.T) {
+	if testing.Short() {
+		t.Skip("long: make test-long runs it")
+	}
 	const timeout = 2 * time.Second
 	for _, paused := range []bool{false, true} { // the server stalls, so timeouts end late and among successes
 		for _, rate := range []float64{2, 5, 20, 100} {

@@ -159,6 +159,9 @@ func TestFailuresOtherThan429NeverCountAgainstAnotherURL(t *testing.T) {
 // The traffic to one URL grows from 16 to 30 a second, against a limit of 20. Without Retry-After, a few
 // runs find the limit too late. The bounds are the counts of release 0.8.0 for these seeds.
 func TestTrafficThatGrowsPastALimitMakesFewDeadLetters(t *testing.T) {
+	if testing.Short() {
+		t.Skip("long: make test-long runs it")
+	}
 	const length = 150
 	for retryAfter, maxDead := range map[time.Duration]int{0: 614, time.Second: 0} {
 		dead := 0

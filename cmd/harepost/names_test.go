@@ -150,6 +150,9 @@ func TestEveryIDOfACommandIsResolved(t *testing.T) {
 
 // Each command gets names for all of its objects, and a mistyped one for the last.
 func TestEveryCommandSuggestsTheNearestName(t *testing.T) {
+	if testing.Short() {
+		t.Skip("long: make test-long runs it")
+	}
 	s := openShop(t)
 	s.run("keys create --name deploy", exit.OK)
 	s.run("operator-tokens create --name nightly --scope read", exit.OK)

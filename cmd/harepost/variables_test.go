@@ -95,6 +95,9 @@ func isSecret(f *kong.Flag) bool {
 // Every variable of every command gives the value that a shell would give. Only a secret, and the free
 // text of a client command, keep their bytes, with a warning that names the variable.
 func TestEveryVariableIsReadAsAShellWould(t *testing.T) {
+	if testing.Short() {
+		t.Skip("long: make test-long runs it")
+	}
 	eachSetting(t, "", func(tr trial, f *kong.Flag, valid string) {
 		name, ofServer := f.Envs[0], tr.words[0] == "serve"
 		want, warning, refusal := tr.withVariable(t, f, valid)

@@ -26,6 +26,9 @@ import (
 //	POST /app 201 .uid: may be null, string
 //	errors 409 .code: string
 func TestCompatSvixAPIIsKept(t *testing.T) {
+	if testing.Short() {
+		t.Skip("long: make test-long runs it")
+	}
 	s, _ := serve(t, svixuser.Retries("1h"), "--endpoints-per-app", strconv.Itoa(compatEndpointsPerApp))
 	o := &observer{t: t, server: s, target: svixuser.NewReceiver(t, 200).URL, items: compat.Items{}}
 	o.samples = compat.Samples{Opaque: opaqueFields, Enums: []string{"status", "statusText", "triggerType", "task", "type"}}
