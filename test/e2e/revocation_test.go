@@ -14,7 +14,7 @@ func TestWorkOfARevokedKeyIsListedAndCanceled(t *testing.T) {
 	owner := newUser(t, s.URL, s.devKey())
 	created := strings.Fields(owner.run(exitOK, "keys", "create", "--name", "leaked").Stdout)
 	id, leaked := created[0], newUser(t, s.URL, created[1])
-	const target = "http://127.0.0.1:19999/" // nothing is sent within the hour
+	const target = "http://127.0.0.1:9999/" // nothing is sent within the hour, and no test server gets this port
 	work := func(u user, name string) (sends []string) {
 		u.run(exitOK, "schedules", "create", "--id", name, "--paused", "--delay", "1h", "@yearly", target)
 		return []string{

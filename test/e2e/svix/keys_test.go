@@ -66,7 +66,7 @@ func TestOlderReleaseCanReturnUntilWorkNamesItsKey(t *testing.T) {
 		return key.Status == 201
 	})
 	sender, ofKey := owner.As(key.Text("api_key")), "/v1/deliveries?key_id="+key.Text("id")
-	const origin = "http://127.0.0.1:19999" // nothing is sent within the hour
+	const origin = "http://127.0.0.1:9999" // nothing is sent within the hour, and no test server gets this port
 	const send, callback = `{"target":"` + origin + `","delay_ms":3600000,"queue":"q"%s}`, `,"callback":{"target":"` + origin + `"}`
 	owner.Put("/v1/credentials/erp", `{"origins":[%q],"oauth":{"token_url":%[1]q,"client_id":"a","client_secret":"b"}}`, origin).Is(201)
 
