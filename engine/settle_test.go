@@ -148,10 +148,10 @@ func TestPausedPathKeepsItsCountWhenItsBacklogMovesToDisk(t *testing.T) {
 	})
 }
 
-func TestFixedPathDoesNotWaitBehindABacklogToPathsWithIDs(t *testing.T) {
+func TestOtherRouteDoesNotWaitBehindABacklogToPathsWithIDs(t *testing.T) {
 	withCompany(t, func(c *company) {
 		c.limit(DestinationChange{Rate: new(5.0)})
-		for n := range 100 {
+		for n := range 150 {
 			c.submit(works, c.toPath(fmt.Sprint("/v1/orders/", n)))
 		}
 		f := func(path string, delay time.Duration, arrives bool) {
@@ -165,7 +165,9 @@ func TestFixedPathDoesNotWaitBehindABacklogToPathsWithIDs(t *testing.T) {
 			must.Equal(c.t, "arrival at "+path, d.Status == StatusDelivered, arrives)
 		}
 		f("/v1/reset?user=7", 0, true)
-		f("/v1/orders/100", 0, false)
+		f("/v1/users/7/reset", 0, true)
+		f("/v1/orders/150", 0, false)
+		f("/v1/users/8/remind", 2*time.Second, true)
 		f("/remind", 12*time.Second, true)
 	})
 }

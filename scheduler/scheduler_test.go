@@ -674,7 +674,7 @@ func TestStructSizesMatchDocumentation(t *testing.T) {
 	check("item", unsafe.Sizeof(item{}), 64)
 	check("wheel entry", unsafe.Sizeof(wheelEntry{}), 24)
 	check("key entry", unsafe.Sizeof(keyEntry{}), 16)
-	check("lane", unsafe.Sizeof(lane{}), 632)
+	check("lane", unsafe.Sizeof(lane{}), 640)
 	check("url", unsafe.Sizeof(url{}), 616)
 	check("control", unsafe.Sizeof(control{}), 296)
 }

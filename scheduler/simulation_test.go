@@ -52,6 +52,7 @@ type simLane struct {
 	key      LaneKey
 	url      uint64 // of the deliveries that send adds
 	hasIDs   bool   // instead each delivery has its own URL, as with /orders/4711
+	route    uint8  // of those URLs, see Item.Route
 	receiver receiver
 	hasJobs  bool // its timeouts are above LongAfter
 	limits   LaneLimits
@@ -86,6 +87,7 @@ type simDelivery struct {
 	id                ID
 	lane              *simLane
 	item              Item
+	route             uint8
 	bad               bool // see picky
 	busy              bool
 	added             int64 // real time: the later of when it was added and due
@@ -250,7 +252,7 @@ const firstOwnURL = 1 << 32
 // send adds a delivery that is due after a while.
 func (w *sim) send(l *simLane, c Class, wait Time) *simDelivery {
 	w.nextID++
-	d := &simDelivery{lane: l}
+	d := &simDelivery{lane: l, route: l.route}
 	binary.BigEndian.PutUint64(d.id[8:], w.nextID)
 	w.live[d.id] = d
 	l.waiting++
@@ -272,6 +274,7 @@ func (w *sim) add(d *simDelivery, it Item) {
 	}
 	i, _ := slices.BinarySearchFunc(l.disk, it, func(a, b Item) int { return a.Position().Compare(b.Position()) })
 	l.disk = slices.Insert(l.disk, i, it)
+	it.Route = d.route // the disk does not have it
 	w.s.Add(l.key, it, 0, w.clock())
 }
 

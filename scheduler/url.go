@@ -66,7 +66,8 @@ type url struct {
 	class   Class // of the heap that has a ready URL, see urlTurns
 	tag     int64 // start tag within the lane
 
-	hasFixedPath bool // see Item.FixedPath
+	route     uint8 // see Item.Route
+	goesFirst bool  // in bandUnknown, see idOffset
 
 	isIdle             bool // empty, and in the list of idle URLs
 	idlePrev, idleNext urlRef
