@@ -160,7 +160,9 @@ func (m *model) accept() error {
 		d.item.Unpaced = m.pick(4) < m.unpaced
 		m.remember(d)
 		m.log = append(m.log, logged{m.next, d.item.ID})
-		m.s.Add(d.k, d.item, m.next, m.now)
+		it := d.item
+		it.Route = uint8(it.URL % 4) // only Add reads it
+		m.s.Add(d.k, it, m.next, m.now)
 		if m.pick(3) == 0 {
 			m.next++ // several deliveries may share an entry
 		}

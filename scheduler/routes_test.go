@@ -149,3 +149,52 @@ func TestStandingBacklogIsNotStarvedByOtherRoutes(t *testing.T) {
 		}
 	}
 }
+
+// URLs that always refuse slow the lane once. The configured rate does not grow with another route's traffic.
+func TestSparedRouteDoesNotTakeAConfiguredRate(t *testing.T) {
+	h := newTwoRoutes(t, picky(refuses(Throttled, 0), steady(workTime)))
+	h.attempts = 1
+	h.limit(h.simLane, LaneLimits{Rate: 10})
+	h.sendMany(bulkRoute, 60, 0)
+	for range 600 {
+		h.send(h.simLane, Fresh, 0)
+	}
+	h.sendMixed(0, 3000, 0.1)
+	h.drain()
+	if wait := h.longest[bulkRoute]; wait > 2*time.Minute {
+		t.Errorf("the backlog of a minute waited %v", wait)
+	}
+}
+
+// The older bulk alone takes 50 s. The later bulk has had no 429 when it arrives.
+func TestLaterBulkDoesNotPassAtTheLimitOfItsHost(t *testing.T) {
+	h := newTwoRoutes(t, tokenBucket(20, 20, time.Second))
+	h.sendMany(bulkRoute, 1000, 0)
+	h.run(10)
+	h.sendMany(otherRoute, 4000, 0)
+	h.run(30) // the later bulk has lost its rank by now
+	if err := invariants(h.s); err != nil {
+		t.Fatal(err)
+	}
+	h.drain()
+	if wait := h.longest[bulkRoute]; wait > 80*time.Second {
+		t.Errorf("the older bulk waited %v", wait)
+	}
+}
+
+func TestFixedPathGoesBeforeURLsThatPassABulk(t *testing.T) {
+	s := New(Options{})
+	for n := 1; n <= 110; n++ {
+		route := uint8(bulkRoute)
+		if n > 100 {
+			route = otherRoute
+		}
+		s.Add(home, Item{ID: num(n), Due: clock, Attempt: 1, URL: uint64(n), Route: route}, 1, clock)
+	}
+	s.Add(home, Item{ID: num(111), Due: clock + 1, Attempt: 1, URL: 111, FixedPath: true}, 1, clock+1)
+	for _, want := range []uint64{111, 101} {
+		if d, _ := s.Next(clock + 1); d.Item.URL != want {
+			t.Errorf("URL %d has started, want %d", d.Item.URL, want)
+		}
+	}
+}

@@ -66,8 +66,8 @@ type url struct {
 	class   Class // of the heap that has a ready URL, see urlTurns
 	tag     int64 // start tag within the lane
 
-	route     uint8 // see Item.Route
-	goesFirst bool  // in bandUnknown, see idOffset
+	route uint8 // see Item.Route
+	rank  rank  // its precedence in bandUnknown
 
 	isIdle             bool // empty, and in the list of idle URLs
 	idlePrev, idleNext urlRef
