@@ -8,7 +8,7 @@ type rank uint8
 
 const (
 	rankInTurn  rank = iota // the oldest goes first
-	rankPassing             // its route is not that of the backlog; see voteForRoute and lane.spares
+	rankPassing             // the backlog belongs to another route; see voteForRoute and lane.spares
 	rankFixed               // its path has no id
 )
 
