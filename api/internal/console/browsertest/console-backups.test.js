@@ -9,19 +9,38 @@ import { button, follow, link, openConsole, see, unfold } from "./harness/consol
 import { checkView, openPage, startServer, until } from "./harness/index.js";
 import { newCustomer, startPortalServer } from "./portal-fixture.js";
 
+/** Waits until no backup is running and isDone accepts the server's `backups`, which it returns. */
+function awaitBackups(server, isDone) {
+  return until("a backup to end", async () => {
+    const { backups } = await server.api("GET", "/v1/stats", undefined, server.adminToken);
+    return !backups.running && isDone(backups) && backups;
+  });
+}
+
+/**
+ * Stops the server after the test, and only then removes dir, to which it keeps writing. The test
+ * must not end during a backup: the child process that checks it outlives the server, and writes too.
+ */
+function stopAndRemove(t, server, dir) {
+  t.after(async () => {
+    await server.stop();
+    rmSync(dir, { recursive: true });
+  });
+}
+
 async function overview(t, place, isDone) {
   const dir = mkdtempSync(join(tmpdir(), "harepost-backups-"));
-  t.after(() => rmSync(dir, { recursive: true, force: true }));
   writeFileSync(join(dir, "a-file"), "");
   mkdirSync(join(dir, "nightly/store-old"), { recursive: true });
   writeFileSync(join(dir, "nightly/store-old/harepost-000001-20260101T030000Z.tar"), "");
   const server = await startServer(`--backup-to=${join(dir, place)}`);
-  await until("the first backup", async () => isDone((await server.api("GET", "/v1/stats", undefined, server.adminToken)).backups));
-  return { dir, page: await openConsole(t, server, server.adminToken) };
+  stopAndRemove(t, server, dir);
+  const first = await awaitBackups(server, isDone);
+  return { dir, server, first, page: await openConsole(t, server, server.adminToken) };
 }
 
 test("the overview has the last backup", async (t) => {
-  const { page } = await overview(t, "nightly", (backups) => backups.last && !backups.running);
+  const { server, first, page } = await overview(t, "nightly", (backups) => backups.last);
   await see(page, "Last backup");
   await see(page, "nightly, beside 1 other store. Next: ");
   await see(page, "Continuous backup up to");
@@ -30,10 +49,11 @@ test("the overview has the last backup", async (t) => {
   await checkView(page, "overview-backups");
   await button(page, "Back up now").click();
   await see(page, "The backup is requested");
+  await awaitBackups(server, (backups) => backups.last.location !== first.last.location);
 });
 
 test("the overview says why a backup has failed, until Back up now succeeds", async (t) => {
-  const { dir, page } = await overview(t, "a-file/nightly", (backups) => backups.error);
+  const { dir, server, page } = await overview(t, "a-file/nightly", (backups) => backups.error);
   const condition = await unfold(page.locator("[data-kind=backup_failing]"));
   await see(page, "None known");
   await see(condition, "not a directory");
@@ -41,6 +61,7 @@ test("the overview says why a backup has failed, until Back up now succeeds", as
   rmSync(join(dir, "a-file"));
   await button(condition, "Back up now").click();
   await see(page, "No errors or warnings");
+  await awaitBackups(server, (backups) => backups.last);
 });
 
 test("a server without backups has a notice, and no button that would fail", async (t) => {
@@ -64,10 +85,7 @@ test("a restored copy says so on every page, until the operator activates it", a
   run("restore", "--copy", join(dir, "backup.tar"), to);
   copyFileSync(join(from, "dev-account.json"), join(to, "dev-account.json"));
   const copy = await startPortalServer(`--data-dir=${to}`, `--backup-to=${backups}`);
-  t.after(async () => {
-    await copy.stop();
-    rmSync(dir, { recursive: true, force: true });
-  });
+  stopAndRemove(t, copy, dir);
   const banner = (page) => page.getByRole("complementary", { name: "Restored server" });
 
   const portal = await openPage(t, copy);
@@ -104,4 +122,5 @@ test("a restored copy says so on every page, until the operator activates it", a
     await open.clock.runFor(5000);
     await banner(open).waitFor({ state: "detached" });
   }
+  await awaitBackups(copy, (backups) => backups.last);
 });
