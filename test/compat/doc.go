@@ -14,6 +14,9 @@
 // A folder also has files that users have copied, such as the SQL of the outbox table. A test gets
 // them from [Released], and checks that they still work.
 //
+// Only the first release with a file has its whole text. Each later release has the lines that it
+// removed and added, in a file that ends in ".changes". That file is empty if nothing changed.
+//
 // An incompatible change that corrects a wrong result can be allowed by a line in
 // testdata/exceptions.txt, which states the reason.
 //

@@ -109,9 +109,8 @@ func newNames(t *testing.T) (names []string) {
 
 // An exception for an unknown list would be silently ignored.
 func TestExceptionsAreOfKnownLists(t *testing.T) {
-	versions := releases(t)
 	for _, e := range readExceptions(t) {
-		if _, err := os.Stat(testdata(t, versions[len(versions)-1], e.list+".txt")); err != nil && e.list != "go" {
+		if files, _ := filepath.Glob(testdata(t, "*", e.list+".txt")); len(files) == 0 && e.list != "go" {
 			t.Errorf("%s:%d: there is no list %q", exceptionsFile, e.line, e.list)
 		}
 	}

@@ -9,27 +9,40 @@ import (
 	"testing"
 )
 
-// Released returns the text of a file in the folder of each release, by version. Only the releases
+// Released returns the text of a file as each release had it, by version. Only the releases
 // before an interface may lack its file. With HAREPOST_COMPAT=write, Released first writes current
-// as the last release's file if that is missing.
+// as the last release's text if that is missing.
 func Released(t testing.TB, name, current string) map[string]string {
 	t.Helper()
 	versions := releases(t)
-	if os.Getenv("HAREPOST_COMPAT") == "write" {
-		if err := writeNewFile(testdata(t, versions[len(versions)-1], name), current); err != nil {
-			t.Fatal(err)
-		}
-	}
-	texts := map[string]string{}
+	texts, previous := map[string]string{}, ""
 	for i, version := range versions {
-		text, err := os.ReadFile(testdata(t, version, name))
-		if errors.Is(err, fs.ErrNotExist) && len(texts) == 0 && i < len(versions)-1 {
+		file, isFirst, isLast := testdata(t, version, name), len(texts) == 0, i == len(versions)-1
+		if !isFirst {
+			file += changesSuffix
+		}
+		if isLast && os.Getenv("HAREPOST_COMPAT") == "write" {
+			if !isFirst {
+				current = changesBetween(previous, current)
+			}
+			if err := writeNewFile(file, current); err != nil {
+				t.Fatal(err)
+			}
+		}
+		content, err := os.ReadFile(file)
+		switch {
+		case errors.Is(err, fs.ErrNotExist) && isFirst && !isLast:
 			continue
-		}
-		if err != nil {
+		case err != nil:
 			t.Fatalf("%v (HAREPOST_COMPAT=write makes the last release's files)", err)
+		case isFirst:
+			texts[version] = string(content)
+		default:
+			if texts[version], err = applyChanges(previous, string(content)); err != nil {
+				t.Fatalf("%s: %v", file, err)
+			}
 		}
-		texts[version] = string(text)
+		previous = texts[version]
 	}
 	return texts
 }
