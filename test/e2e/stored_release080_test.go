@@ -10,9 +10,6 @@ import (
 	"github.com/harepost/harepost/test/must"
 )
 
-// release080 holds data written by release 0.8.0; its README.md describes the deliveries.
-const release080 = "testdata/release-0.8.0"
-
 // The addresses of the stored deliveries and of the stored operator events.
 const (
 	targetAddress080 = "127.0.0.1:18808"
@@ -21,17 +18,23 @@ const (
 
 // Data directories open with their withdrawn attempts, tried addresses and canceled operator events.
 // After the flows are resumed, no withdrawn attempt is made, and no canceled event is sent.
-func TestServerOpensDataOfRelease080(t *testing.T) {
+func TestServerOpensDataOfRelease080(t *testing.T) { checkDataLike080(t, "testdata/release-0.8.0") }
+
+// Release 0.9.0 wrote the same kinds of deliveries, into log files whose headers have their sizes.
+func TestServerOpensDataOfRelease090(t *testing.T) { checkDataLike080(t, "testdata/release-0.9.0") }
+
+// checkDataLike080 opens the directories of a folder, whose README.md describes the deliveries.
+func checkDataLike080(t *testing.T, folder string) {
 	t.Parallel()
 	startFixedReceiver(t, targetAddress080, http.StatusInternalServerError)
 	events := startFixedReceiver(t, eventsAddress080, http.StatusOK)
 	for _, name := range []string{"clean", "killed"} {
 		t.Run(name, func(t *testing.T) { // not parallel, because the servers share the receivers
 			events.reset()
-			root := cmdtest.Extract(t, release080+"/data.tar.gz")
+			root := cmdtest.Extract(t, folder+"/data.tar.gz")
 			dir := filepath.Join(root, name)
 			user{t, nil}.prints("sound", exitOK, "check", dir)
-			s := open080(t, name, dir, filepath.Join(root, "keys"))
+			s := open080(t, folder, name, dir, filepath.Join(root, "keys"))
 			s.checkReads()
 			s.checkRetries()
 			s.checkEvents(events)
@@ -39,7 +42,7 @@ func TestServerOpensDataOfRelease080(t *testing.T) {
 	}
 }
 
-// A stored080 is a server on one data directory of release 0.8.0.
+// A stored080 is a server on one data directory of release 0.8.0 or 0.9.0.
 type stored080 struct {
 	storedServer
 	events []map[string]any
@@ -50,11 +53,11 @@ type stored080 struct {
 type deliveriesByKind map[string]map[string]any
 
 // open080 starts a server on dir.
-func open080(t *testing.T, name, dir, keyFile string) *stored080 {
+func open080(t *testing.T, folder, name, dir, keyFile string) *stored080 {
 	s := &stored080{storedServer: newStoredServer(t, name)}
-	readExpected(t, release080, "key", &s.APIKey)
-	readExpected(t, release080, "events", &s.events)
-	readExpected(t, release080, "parts", &s.flows)
+	readExpected(t, folder, "key", &s.APIKey)
+	readExpected(t, folder, "events", &s.events)
+	readExpected(t, folder, "parts", &s.flows)
 	must.Equal(t, "the stored deliveries of both flows, and the events", []int{len(s.flows["state"]), len(s.flows["log"]), len(s.events)}, []int{11, 11, 3})
 
 	s.startWithEvents(dir, keyFile, eventsAddress080, "--breaker-failures", "0") // every attempt of a flow fails
