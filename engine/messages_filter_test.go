@@ -10,6 +10,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/harepost/harepost/engine/command"
+	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/stored/protocol"
 	"github.com/harepost/harepost/internal/condition"
@@ -215,6 +217,56 @@ func TestPayloadIsKeptForAFailureAfterALateFilterButNotForAMiss(t *testing.T) {
 	if !s.holdsPayload(failed) || s.holdsPayload(miss) {
 		t.Errorf("the payload is kept for the failure: %t, and for the miss: %t", s.holdsPayload(failed), s.holdsPayload(miss))
 	}
+}
+
+func TestRetryNowOfAMissKeepsThePayloadUntilThePlannedAttempt(t *testing.T) {
+	t.Parallel()
+	for filterEnd, want := range map[int][]int{1: nil, 2: {2}} { // the filter at the planned attempt
+		box, s := newPostbox(t, 200), newShop(t, func(o *Options) { o.RetainPayload = time.Hour })
+		ep := s.addCostly(box, 1, false)
+		s.setPaused(ep, false)
+		m := fanout.Message{EventType: "order.paid", Payload: []byte(longList(2)), DeliverAt: s.e.Now().Add(10 * time.Hour)}
+		m, _, err := s.e.Messages().Create(t.Context(), s.a, "shop", &m, 0, nil)
+		s.check(err)
+		_, err = s.e.Change(t.Context(), s.a, s.delivery(m.ID, ep).ID, &Change{NextAttemptAt: s.e.Now(), KeepRetries: true})
+		s.check(err)
+		must.Equal(t, "the status after the miss", s.awaitAttempts(m.ID, ep, 1).Status, StatusRetrying)
+		must.Equal(t, "the status at the endpoint", s.progress(m.ID, ep).Status, fanout.Pending)
+		s.verify()
+		s.skip(3 * time.Hour)
+		s.e.retention.DropExpired(t.Context(), s.e.state())
+		must.Equal(t, "the payload is kept", s.holdsPayload(m.ID), true)
+
+		s.changeEndpoint(ep, func(ep *fanout.Endpoint) { ep.Filter = costlyFilter(filterEnd) })
+		s.skip(8 * time.Hour)
+		s.wantLists(box, want...)
+		if want == nil {
+			s.wantMiss(m.ID, ep)
+		}
+		s.wantListed(ep, map[fanout.Status]int{fanout.Success: len(want)})
+		s.verify()
+	}
+}
+
+// The worker has read the delivery before the resend, so only the applier knows that it stays pending.
+func TestResendDuringTheFilterKeepsThePayload(t *testing.T) {
+	t.Parallel()
+	box, s := newPostbox(t, 200), newShop(t, nil)
+	ep := s.addCostly(box, 1, false)
+	msg := s.createUndecided(2, ep)
+	s.resend(msg, ep)
+	now := s.e.core.Timestamp()
+	miss := command.Attempt{Account: s.a, ID: s.delivery(msg, ep).ID, Number: 1, Status: StatusCanceled, UpdatedAt: now.UnixMilli()}
+	made := delivery.Attempt{Number: 1, Outcome: delivery.OutcomeRejected, Withheld: true, StartedAt: now, CreatedAt: now}
+	s.check(s.e.core.Propose(t.Context(), 1, command.AppendAttempt(nil, &miss, &made)))
+	must.Equal(t, "the status after the miss", s.awaitAttempts(msg, ep, 1).Status, StatusRetrying)
+	s.verify()
+
+	s.restart() // the scheduler has not heard of that record
+	s.setPaused(ep, false)
+	s.wantLists(box, 2)
+	s.wantListed(ep, map[fanout.Status]int{fanout.Success: 1})
+	s.verify()
 }
 
 func TestFilterIsFinishedAtAcceptanceInAMixedClusterAndThenByTheNextLeader(t *testing.T) {

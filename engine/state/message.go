@@ -247,6 +247,8 @@ func (mw *messageWriter) noteAttempt(b *writeBatch, c *command.Attempt, w *deliv
 	switch {
 	case d == nil, c.URL == "" && from == fromCanceled:
 		return err
+	case c.URL == "" && c.Status == delivery.Retrying: // it was filtered, but a resend or its plan keeps it pending
+		return mw.applier.history.Hold(b.Batch, d, c.NextDue)
 	case c.URL == "":
 		return mw.applier.history.End(b.Batch, d)
 	}
