@@ -2,9 +2,13 @@ package api
 
 import (
 	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/harepost/harepost/test/must"
 )
 
 // flowText returns the named fields of a flow control key.
@@ -49,6 +53,25 @@ func TestFlowControlCountsPausesAndResets(t *testing.T) {
 	if got := s.do("GET", "/v2/globalParallelism", key, "").body; got != `{"parallelismMax":8192,"parallelismCount":0}` {
 		t.Errorf("the global parallelism is %s", got)
 	}
+}
+
+func TestWaitListHasNoRunningMessageAlsoOnDisk(t *testing.T) {
+	t.Parallel()
+	s, key := startDev(t)
+	finish := make(chan struct{})
+	r := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { <-finish }))
+	defer r.Close()
+	defer close(finish)
+	for range 5 {
+		s.publish(key, r.URL, "{}", "Upstash-Flow-Control-Key: shop", "Upstash-Flow-Control-Value: parallelism=3")
+	}
+	counts := func() string { return s.flowText(key, "shop", "waitListSize", "parallelismCount") }
+	eventually(t, "three messages run", func() bool { return counts() == "2 3 " })
+
+	last := s.publish(key, r.URL, "{}", "Upstash-Flow-Control-Key: shop")
+	s.do("POST", "/v1/deliveries/"+last+"/cancel", key, "").want(200) // writes all older deliveries to disk
+	must.Equal(t, "pending on disk", s.do("GET", "/v1/destinations/flow:shop", key, "").want(200)["data"].([]any)[0].(map[string]any)["pending"], 5.0)
+	must.Equal(t, "the waiting and the running messages", counts(), "2 3 ")
 }
 
 func TestPinnedFlowLimitsOutrankMessages(t *testing.T) {

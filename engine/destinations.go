@@ -42,7 +42,8 @@ const (
 type Destination = destinations.Destination
 
 // DestinationURLs lists the URLs of a destination that have deliveries, recent attempts or
-// settings. Their Pending field may leave out deliveries that are on disk.
+// settings. Their Pending field leaves out running attempts, deliveries that wait in orders, and a part
+// of a very large backlog.
 type DestinationURLs = destinations.DestinationURLs
 
 // Behind describes a healthy destination that falls behind because of its limit on concurrent

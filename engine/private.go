@@ -21,7 +21,7 @@ func (e *Engine) newPrivate() services.Private {
 			Audit: e.trail, Conditions: e.conditions, Customers: e.customers, Search: e.finder,
 			Lineage: e.lineages, Feed: e.feed, WhyBlocked: e.whyBlocked, AwaitViews: e.awaitViews,
 		},
-		Inboxes: e.inboxes, Polls: e.polls, Stats: e.stats, SendTestEvent: e.sendTestEvent, IsDiskStalled: e.logDisk.isStalled,
+		Destinations: e.destinations, Inboxes: e.inboxes, Polls: e.polls, Stats: e.stats, SendTestEvent: e.sendTestEvent, IsDiskStalled: e.logDisk.isStalled,
 		NeedsApproval: e.catalog.NeedsApproval, UnrestrictedReporter: e.customers.UnrestrictedReporter,
 	}
 }

@@ -5,11 +5,13 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/harepost/harepost/test/harnesstest"
 	"github.com/harepost/harepost/test/must"
 )
 
@@ -186,5 +188,64 @@ func TestURLsKeepTheirCountsAndOrderWhenABacklogMovesToDisk(t *testing.T) {
 		c.check(err)
 		urls := hosts[0].URLs.List
 		must.Equal(c.t, "pending", []int64{urls[0].Pending, urls[1].Pending, named[0].Pending}, []int64{3050, 250, 3050})
+	})
+}
+
+func TestNoticeCountsEachPausedPathUpToItsBound(t *testing.T) {
+	harnesstest.Long(t)
+	withStalledImport(t, func(t *testing.T, i stalledImport) {
+		importTo := func(path string, n int) {
+			ref := refToURL(t, clinicHost+path)
+			_, err := i.e.ChangeDestinations(t.Context(), i.a, ref, DestinationChange{Paused: new(true)})
+			must.NoError(t, err)
+			i.send.Target = targetOf(t, clinicHost+path)
+			for range n / 1000 {
+				i.batch(1000)
+			}
+			letPass(20 * time.Second)
+		}
+		wantNotices := func(want ...string) {
+			t.Helper()
+			list, _ := describeConditions(i.e, i.a)
+			var got []string
+			for _, c := range list {
+				got = append(got, strings.TrimPrefix(c.Cause, clinicHost))
+			}
+			must.Equal(t, "the notices", slices.Sorted(slices.Values(got)), want)
+		}
+		importTo("/a", 66_000)
+		importTo("/b", 3000)
+		wantNotices("/a is paused; 66,000 deliveries wait.", "/b is paused; 3,000 deliveries wait.")
+		i.batch(1)
+		wantNotices("/a is paused; 66,000 deliveries wait.", "/b is paused; 3,000 deliveries wait.") // the count is reused
+		letPass(3 * time.Second)
+		wantNotices("/a is paused; 66,000 deliveries wait.", "/b is paused; 3,001 deliveries wait.")
+
+		importTo("/a", 200_000)
+		wantNotices("/a is paused; at least 259,143 deliveries wait.", "/b is paused; at least 3,001 deliveries wait.")
+		_, err := i.e.ChangeDestinations(t.Context(), i.a, refToURL(t, clinicHost+"/b"), DestinationChange{Paused: new(false)})
+		must.NoError(t, err)
+		wantNotices("/a is paused; at least 259,143 deliveries wait.") // only the count may be old
+	})
+}
+
+func TestPathsWithIDsAreCountedWholeAfterARestart(t *testing.T) {
+	withCompany(t, func(c *company) {
+		c.limit(DestinationChange{Paused: new(true)})
+		for n := range MaxURLs + 50 {
+			c.submit(works, c.toPath(fmt.Sprint("/orders/", n)))
+		}
+		_, err := c.e.commits.settle()
+		c.check(err)
+		c.restart()
+		ref := DestinationRef{Host: "127.0.0.1", URLs: true}
+		hosts, err := c.e.DestinationsOf(c.t.Context(), c.a, ref)
+		c.check(err)
+		urls := hosts[0].URLs
+		must.Equal(c.t, "the other URLs", fmt.Sprint(urls.List[0].Name, urls.List[0].Pending, len(urls.List), urls.More), clinicHost+"/* 50 100 1")
+		ref.Path = fmt.Sprint("/orders/", MaxURLs+49)
+		last, err := c.e.DestinationsOf(c.t.Context(), c.a, ref)
+		c.check(err)
+		must.Equal(c.t, "the last URL", fmt.Sprint(last[0].Pending, " ", last[0].WaitingFor), "1 paused")
 	})
 }

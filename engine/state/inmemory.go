@@ -8,6 +8,7 @@ import (
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/internal/private"
 )
 
 // An InMemory is a delivery that is in the log, but not yet in Pebble. Create it with
@@ -121,6 +122,7 @@ type inMemorySet struct {
 	mu    sync.RWMutex
 	byID  map[delivery.ID]*InMemory
 	lists map[account.ID]*inMemoryList
+	lanes map[Lane]int64 // how many deliveries each has
 
 	// Owned by the applier. queue is in log order; a removed delivery stays in it until it reaches
 	// the front.
@@ -133,6 +135,14 @@ type inMemorySet struct {
 func (s *inMemorySet) init() {
 	s.byID = make(map[delivery.ID]*InMemory)
 	s.lists = make(map[account.ID]*inMemoryList)
+	s.lanes = make(map[Lane]int64)
+}
+
+// InMemoryAt is only for this module. It returns how many in-memory deliveries a lane has.
+func (s *State) InMemoryAt(_ private.Key, l Lane) int64 {
+	s.inMemory.mu.RLock()
+	defer s.inMemory.mu.RUnlock()
+	return s.inMemory.lanes[l]
 }
 
 func (s *inMemorySet) setLow(low uint64) { s.storedLow = low }
@@ -167,6 +177,7 @@ func (s *inMemorySet) add(ys []*InMemory) {
 			s.lists[y.Account] = l
 		}
 		l.insert(y)
+		s.lanes[y.Lane()]++
 		s.queue = append(s.queue, y)
 		s.bytes += y.bytes()
 	}
@@ -182,6 +193,7 @@ func (s *inMemorySet) remove(ys []*InMemory) {
 	defer s.mu.Unlock()
 	for _, y := range ys {
 		delete(s.byID, y.ID)
+		addTo(s.lanes, y.Lane(), -1)
 		l := y.list
 		l.remove(y)
 		if l.first == nil {

@@ -31,8 +31,8 @@ type Health struct {
 
 	DisabledByServer bool // for its failures, or at its receiver's wish
 
-	Waiting     int64     // pending deliveries, including those in flight and in its order
-	Late        int64     // those that the condition deliveries_overdue counts, if the endpoint has it
+	Waiting     int64     // deliveries that wait for an attempt, or for their turn in its order
+	Late        int64     // deliveries that the condition deliveries_overdue counts, if the endpoint has it
 	NextAttempt time.Time // zero if none is planned
 	WaitingFor  string    // why that attempt has not started, as for a delivery
 

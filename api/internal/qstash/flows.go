@@ -15,6 +15,8 @@ import (
 	"github.com/harepost/harepost/api/internal/sendreq"
 	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/engine/state"
+	"github.com/harepost/harepost/internal/private"
 )
 
 // A flowJSON shows a flow. QStash's rate is the flow's quota.
@@ -32,14 +34,14 @@ type flowJSON struct {
 	PinnedRate        bool   `json:"isPinnedRate"`
 }
 
-func showFlow(d *engine.Destination) flowJSON {
+func showFlow(c *web.Call, d *engine.Destination) flowJSON {
 	v := flowJSON{
 		Key: d.Name.Text, Parallelism: d.Parallelism, InFlight: d.InFlight,
 		Rate: d.Quota.Limit, RateCount: d.QuotaUsed, Period: int64(d.Quota.Period / time.Second),
 		Paused: d.Paused, PinnedParallelism: d.PinnedParallelism, PinnedRate: d.PinnedQuota,
 	}
 	if d.WaitingFor != "" { // otherwise the pending deliveries are all in flight
-		v.Waiting = d.Pending
+		v.Waiting = private.Of(c.Engine).Destinations.Queue(state.Lane{Account: d.Account, Destination: d.ID}).Waiting
 	}
 	if d.QuotaUsed > 0 {
 		v.PeriodStart = d.QuotaSince.Unix()
@@ -66,7 +68,7 @@ func listFlows(c *web.Call) error {
 	flows := []flowJSON{}
 	err := eachDestination(c, engine.FlowPrefix, func(d *engine.Destination) {
 		if d.Parallelism != 0 || d.Quota.Limit != 0 || d.Paused {
-			flows = append(flows, showFlow(d))
+			flows = append(flows, showFlow(c, d))
 		}
 	})
 	if err != nil {
@@ -116,7 +118,7 @@ func getFlow(c *web.Call) error {
 	if err != nil {
 		return err
 	}
-	return jsonenc.Respond(c.HTTP, fasthttp.StatusOK, showFlow(&d))
+	return jsonenc.Respond(c.HTTP, fasthttp.StatusOK, showFlow(c, &d))
 }
 
 // changeFlow changes the flow that the path names, which need not have had a message.
@@ -129,7 +131,7 @@ func changeFlow(c *web.Call, change engine.DestinationChange) error {
 	if err != nil {
 		return err
 	}
-	return jsonenc.Respond(c.HTTP, fasthttp.StatusOK, showFlow(&changed[0]))
+	return jsonenc.Respond(c.HTTP, fasthttp.StatusOK, showFlow(c, &changed[0]))
 }
 
 func pauseFlow(c *web.Call) error { return changeFlow(c, engine.DestinationChange{Paused: new(true)}) }

@@ -12,6 +12,7 @@ import (
 type Memory interface {
 	Directory() *state.Directory
 	Backlog(state.Lane) (state.Backlog, bool)
+	InMemoryAt(private.Key, state.Lane) int64
 	WaitingInOrders(private.Key, state.Lane) int64
 	NoSpace() error
 	Pending() int64

@@ -9,6 +9,7 @@ import (
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/engine/internal/delivery/destinations"
 	"github.com/harepost/harepost/engine/internal/delivery/polls"
 	"github.com/harepost/harepost/engine/internal/intake/inboxes"
 	"github.com/harepost/harepost/engine/internal/views/stats"
@@ -21,9 +22,10 @@ import (
 type Private struct {
 	private.Services
 
-	Inboxes *inboxes.Service
-	Polls   *polls.Service
-	Stats   *stats.Collector
+	Destinations *destinations.Service
+	Inboxes      *inboxes.Service
+	Polls        *polls.Service
+	Stats        *stats.Collector
 
 	// IsDiskStalled reports whether a write or a sync of this node's log hangs.
 	IsDiskStalled func() bool

@@ -25,9 +25,9 @@ type healthJSON struct {
 	LastSuccess rest.Time `json:"lastSuccessAt" schema:"type: [string, 'null'], format: date-time, examples: ['2026-01-31T11:58:00Z']"`
 	// The last request of the message that blocks its order, or else the last request, if it has failed
 	Cause *causeJSON `json:"cause"`
-	// Messages that wait for an attempt or for their turn, or have an attempt in flight
+	// Messages that wait for an attempt or for their turn. One whose attempt is running does not count.
 	Waiting int64 `json:"waiting" schema:"$ref: Count"`
-	// Those of them that are late; absent unless it has the condition deliveries_overdue
+	// Its unfinished messages that are late; absent unless it has the condition deliveries_overdue
 	Late int64 `json:"late,omitzero" schema:"$ref: Count, examples: [171]"`
 	// Messages that its filter has dropped in the last day and since its last change, counted up to 100; 0 if the filter has
 	// passed one of them

@@ -6,12 +6,14 @@ import (
 
 	"github.com/harepost/harepost/engine/internal/delivery/schedbridge"
 	"github.com/harepost/harepost/engine/state"
+	"github.com/harepost/harepost/internal/private"
 	"github.com/harepost/harepost/scheduler"
 )
 
 // A Queue describes the pending deliveries of a lane.
 type Queue struct {
 	Pending     int64 // as in Destination
+	Waiting     int64 // Pending without the running attempts
 	InFlight    int
 	FailedAt    time.Time // when an attempt has last failed on this node
 	Late        int64     // see Late
@@ -25,6 +27,7 @@ func (s *Service) Queue(l state.Lane) Queue {
 	v, _ := s.inspect().Lane(l)
 	d := s.destination(l, &v)
 	q := Queue{Pending: d.Pending, InFlight: d.InFlight, FailedAt: d.LastError.At, Paused: d.Paused || v.Waits && v.Reason == scheduler.Suspended, WaitingFor: d.WaitingFor}
+	q.Waiting = q.Pending - s.runningOnDisk(l, &v, q.Pending)
 	if late := s.LateLanes(l.Account)[l]; late != nil && !q.Paused {
 		q.Late = min(late.Condition.Count, q.Pending)
 	}
@@ -35,4 +38,11 @@ func (s *Service) Queue(l state.Lane) Queue {
 		}
 	}
 	return q
+}
+
+// runningOnDisk returns how many of a lane's running attempts its count of pending deliveries includes.
+// An attempt whose delivery was canceled is in no count, so it must not hide a delivery that waits in memory.
+func (s *Service) runningOnDisk(l state.Lane, v *scheduler.LaneView, pending int64) int64 {
+	runningInMemory := s.core.State().InMemoryAt(private.Key{}, l) - int64(v.Young)
+	return min(max(int64(v.InFlight)-runningInMemory, 0), pending-int64(v.Young))
 }

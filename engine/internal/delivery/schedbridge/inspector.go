@@ -1,6 +1,7 @@
 package schedbridge
 
 import (
+	"slices"
 	"sync"
 	"time"
 
@@ -76,6 +77,13 @@ func (in *Inspector) URLs(l state.Lane) []scheduler.URLView {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	return in.sched.URLs(LaneKey(l), in.now())
+}
+
+// WithoutBusy deletes from a page the attempts that are in flight or not yet recorded.
+func (in *Inspector) WithoutBusy(page []state.Queued) []state.Queued {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	return slices.DeleteFunc(page, func(q state.Queued) bool { return in.sched.Busy(scheduler.ID(q.ID)) })
 }
 
 // NextEvent removes the scheduler's oldest event, and returns it with the lane's current view.

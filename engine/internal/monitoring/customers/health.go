@@ -74,7 +74,7 @@ func (s *Service) presentHealth(a account.ID, ep *fanout.Endpoint) (h customer.H
 		streak.Failures = nil // the present URL has not been tried
 	}
 	queue := s.destinations.Queue(laneOf(a, ep.ID))
-	h = customer.Health{LastSuccess: streak.LastSuccess, Waiting: queue.Pending, Late: queue.Late}
+	h = customer.Health{LastSuccess: streak.LastSuccess, Waiting: queue.Waiting, Late: queue.Late}
 	if line.Blocked {
 		h.WaitingFor = inorder.Reason
 	} else if !ep.Disabled {
@@ -88,7 +88,7 @@ func (s *Service) presentHealth(a account.ID, ep *fanout.Endpoint) (h customer.H
 	if h.Blocked = blocked != nil; h.Blocked {
 		h.Cause, h.BlockedSince = blocked.cause, blocked.since
 	}
-	droppedSince := s.droppedFailures(a, ep, storedFrom.Time(), h.Waiting, now)
+	droppedSince := s.droppedFailures(a, ep, storedFrom.Time(), queue.Pending, now)
 	switch isRecent := now.Sub(lastRequest) < day; {
 	case ep.Disabled:
 		h.State, h.DisabledByServer = customer.Disabled, ep.DisabledReason != ""
@@ -96,7 +96,7 @@ func (s *Service) presentHealth(a account.ID, ep *fanout.Endpoint) (h customer.H
 		h.State = customer.Paused
 	case h.Blocked:
 		h.State, h.FailingSince = customer.Failing, blocked.since
-	case isDown(&streak) && (isRecent || h.Waiting > 0):
+	case isDown(&streak) && (isRecent || queue.Pending > 0):
 		h.State, h.FailingSince = customer.Failing, streak.Since
 		if stored := ep.FailingSince; streak.LastSuccess.IsZero() && !stored.IsZero() && stored.Before(now.Add(-lookBack)) {
 			h.FailingSince = stored
@@ -113,14 +113,14 @@ func (s *Service) presentHealth(a account.ID, ep *fanout.Endpoint) (h customer.H
 
 // droppedFailures returns when an endpoint began to fail, if it is still dead and all its failures lie
 // before storedFrom, so that retention may have dropped them. Otherwise it returns the zero time.
-func (s *Service) droppedFailures(a account.ID, ep *fanout.Endpoint, storedFrom time.Time, waiting int64, now time.Time) time.Time {
+func (s *Service) droppedFailures(a account.ID, ep *fanout.Endpoint, storedFrom time.Time, pending int64, now time.Time) time.Time {
 	first, last := s.stats.FailingSince(a, ep.ID, now)
-	if last.Before(now) && last.Before(storedFrom) && (now.Sub(last) < day || waiting > 0) {
+	if last.Before(now) && last.Before(storedFrom) && (now.Sub(last) < day || pending > 0) {
 		return first
 	}
 	// After a restart the statistics know only that the last attempt has failed, and not when.
 	until, isSuspect := s.stats.SuspectUntil(stats.Subject{Account: a, ID: ep.ID})
-	if ep.FailingSince.Before(storedFrom) && isSuspect && (now.Before(until) || waiting > 0) {
+	if ep.FailingSince.Before(storedFrom) && isSuspect && (now.Before(until) || pending > 0) {
 		return ep.FailingSince
 	}
 	return time.Time{}
