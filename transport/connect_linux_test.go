@@ -278,3 +278,22 @@ func TestRetryDoesNotReturnToTheMachineThatHasErred(t *testing.T) {
 		t.Errorf("the statuses were %v", got)
 	}
 }
+
+func TestRetriesFindTheOnlyMachineThatWorks(t *testing.T) {
+	for _, connection := range []string{"Connection: close", "Connection: keep-alive"} {
+		f := serveFleet(t, func(machine string, c net.Conn) {
+			responding(always(reply(map[string]int{machineA: 502, machineB: 502, machineC: 200}[machine], "", connection)))(c)
+		}, machineA, machineB, machineC)
+		tr := open(t, f.dns.use, func(o *Options) { o.Conns = 10 })
+		inListedOrder(tr)
+		var got []int
+		for _, attempt := range []int{1, 2, 3, 2, 2} {
+			req := f.request()
+			req.Attempt = attempt
+			got = append(got, do(tr, req).Status)
+		}
+		if fmt.Sprint(got) != "[502 502 200 200 200]" {
+			t.Errorf("with %q, the statuses were %v", connection, got)
+		}
+	}
+}
