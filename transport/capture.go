@@ -88,9 +88,10 @@ func (x *exchange) captureBody(req *Request, res *Result, now, deadline time.Tim
 		}
 	}
 	body := res.Body
+	res.BodyDuration = time.Since(now)
 	res.Response = &Response{
 		Header: x.head.captured, HeaderTruncated: x.head.capturedBytes > maxCapturedHeaderBytes,
-		Body: body[:min(len(body), limit)], BodyTruncated: !whole || len(body) > limit, BodyDuration: time.Since(now),
+		Body: body[:min(len(body), limit)], BodyTruncated: !whole || len(body) > limit, BodyDuration: res.BodyDuration,
 	}
 	x.head.captured, res.Body = nil, nil
 	if kept := keptBytes(req, res); kept > 0 {

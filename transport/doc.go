@@ -61,6 +61,8 @@
 //     addresses, DNS aliases, cached names, TLS sessions and connections are bounded too. No text in
 //     a Result comes from a target, except Body, Headers, Response, the names in a refused
 //     certificate, and the reason that a proxy gives for a failure (proxyverdict.go).
+//   - A job that streams its response is not cut off. After a 2xx without a length, the body is read
+//     until it ends, up to the deadline and 16 MiB (stream.go). That does not apply to a message.
 //
 // # Several addresses
 //

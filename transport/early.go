@@ -141,6 +141,9 @@ func (x *exchange) readBodyAfter(t *Transport, c *conn, req *Request, res *Resul
 	if res.Outcome == Delivered && u.inProgress() {
 		return x.readBodyDuring(t, c, req, res, u, now, deadline)
 	}
+	if x.isStream(req, res) {
+		req.Interrupt.beginStream()
+	}
 	whole = x.readBody(c, req, res, now, deadline, t.options.BodyDuration)
 	if !whole && res.Outcome == Delivered && u.large() {
 		c.readWithin(t.options.BodyDuration, now, deadline)
@@ -155,7 +158,9 @@ func (x *exchange) readBodyDuring(t *Transport, c *conn, req *Request, res *Resu
 	defer writing.Wait()
 	writing.Go(func() {
 		c.socket.awaitWrite(u.ended, t.stallTime, deadline)
-		if !x.head.isCaptured() {
+		if x.isStream(req, res) {
+			req.Interrupt.beginStream() // ending it earlier would cut off the request
+		} else if !x.head.isCaptured() {
 			c.readWithin(t.options.BodyDuration, time.Now(), deadline)
 		}
 	})

@@ -38,6 +38,9 @@ type exchange struct {
 	head responseHead
 	body responseBody
 
+	bodyBytes int   // read by drain
+	bodyErr   error // of drain's last read; io.EOF at the end of the body
+
 	responded bool      // a byte of the response has arrived
 	firstByte time.Time // when that was
 }
@@ -52,7 +55,7 @@ var readers = sync.Pool{New: func() any {
 
 // release clears x and returns it to its pool.
 func (x *exchange) release() {
-	x.body, x.responded = responseBody{}, false
+	x.body, x.bodyBytes, x.bodyErr, x.responded = responseBody{}, 0, nil, false
 	if x.br != nil {
 		x.br.Reset(nil)
 		readers.Put(x.br)
@@ -259,6 +262,9 @@ func (x *exchange) readHead(req *Request) *fault {
 // keeps the beginning as keptBytes decides. The outcome does not depend on it.
 func (x *exchange) readBody(c *conn, req *Request, res *Result, now, deadline time.Time, bodyTime time.Duration) (whole bool) {
 	x.body = x.head.body(x.br)
+	if x.isStream(req, res) {
+		return x.readStream(req, res, now, deadline)
+	}
 	if x.head.isCaptured() {
 		return x.captureBody(req, res, now, deadline)
 	}
@@ -300,6 +306,7 @@ func (x *exchange) drain(res *Result, kept, limit int) (whole bool, total int) {
 	for {
 		n, err := x.body.Read(buf[:min(len(buf), limit-total+1)])
 		total += n
+		x.bodyBytes, x.bodyErr = x.bodyBytes+n, err
 		if space := kept - len(res.Body); n > 0 && space > 0 {
 			res.Body = append(res.Body, buf[:min(n, space)]...)
 		}

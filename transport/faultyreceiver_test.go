@@ -112,7 +112,7 @@ var faultyReceivers = []faultyReceiver{
 	{name: "drips a head", serve: drip(ok200, "X: y\r\n"), want: faultTimeoutRead, slow: true, detail: true},
 	{name: "stalls in the body of a 200", serve: sendAndStayOpen(ok200 + "Content-Length: 100\r\n\r\nabc"), outcome: Delivered, status: 200},
 	{name: "stalls in the body of a 503", serve: sendAndStayOpen(fail503 + "Content-Length: 100\r\n\r\nabc"), status: 503},
-	{name: "stalls before a chunk", serve: sendAndStayOpen(ok200 + "Transfer-Encoding: chunked\r\n\r\n"), outcome: Delivered, status: 200},
+	{name: "stalls before a chunk of a 503", serve: sendAndStayOpen(fail503 + "Transfer-Encoding: chunked\r\n\r\n"), status: 503},
 	{name: "drips a body", serve: drip(ok200+"Content-Length: 100000\r\n\r\n", "x"), outcome: Delivered, status: 200},
 
 	// Endless responses.
@@ -132,7 +132,7 @@ var faultyReceivers = []faultyReceiver{
 	{name: "SSH", skipsRequest: true, serve: sendAndStayOpen("SSH-2.0-OpenSSH_9.9\r\n"), want: faultGarbage, detail: true},
 	{name: "HTTP/2 settings", serve: sendAndStayOpen("\x00\x00\x06\x04\x00\x00\x00\x00\x00\x00\x03\x00\x00\x00\x64"), want: faultHTTP2, detail: true},
 	{name: "HTTP/0.9", serve: sendAndStayOpen("<html>hello</html>"), want: faultGarbage, detail: true},
-	{name: "HTTP/2.0 in the status line", serve: sendAndStayOpen("HTTP/2.0 200 OK\r\n\r\n"), outcome: Delivered, status: 200},
+	{name: "HTTP/2.0 in the status line", serve: send("HTTP/2.0 200 OK\r\n\r\n"), outcome: Delivered, status: 200},
 	{name: "bare LF", serve: sendAndStayOpen("HTTP/1.1 200 OK\nContent-Length: 0\n\n"), outcome: Delivered, status: 200},
 	{name: "an empty line first", serve: sendAndStayOpen("\r\nHTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n"), want: faultGarbage},
 	{name: "status abc", serve: sendAndStayOpen("HTTP/1.1 abc OK\r\n\r\n"), want: faultStatusLine, detail: true},
@@ -145,7 +145,7 @@ var faultyReceivers = []faultyReceiver{
 	{name: "two lengths", serve: sendAndStayOpen(ok200 + "Content-Length: 2\r\nContent-Length: 3\r\n\r\nabc"), outcome: Delivered, status: 200},
 	{name: "negative length", serve: sendAndStayOpen(ok200 + "Content-Length: -2\r\n\r\n"), outcome: Delivered, status: 200},
 	{name: "length beyond numbers", serve: sendAndStayOpen(ok200 + "Content-Length: 99999999999999999999999\r\n\r\n"), outcome: Delivered, status: 200},
-	{name: "unknown transfer encoding", serve: sendAndStayOpen(ok200 + "Transfer-Encoding: gzip, chunked\r\n\r\n"), outcome: Delivered, status: 200},
+	{name: "unknown transfer encoding", serve: sendAndStayOpen(ok200 + "Transfer-Encoding: gzip, chunked\r\n\r\n0\r\n\r\n"), outcome: Delivered, status: 200},
 	{name: "header without a name", serve: sendAndStayOpen(ok200 + ": x\r\n\r\n"), outcome: Delivered, status: 200},
 	{name: "bad chunk size, 200", serve: sendAndStayOpen(ok200 + "Transfer-Encoding: chunked\r\n\r\nzz\r\n"), outcome: Delivered, status: 200},
 	{name: "bad chunk size, 503", serve: sendAndStayOpen(fail503 + "Transfer-Encoding: chunked\r\n\r\nzz\r\n"), status: 503},

@@ -296,6 +296,7 @@ func TestHTTP2Responses(t *testing.T) {
 		case "/early":
 			w.WriteHeader(200) // without the body of the request
 		case "/stalls":
+			w.Header().Set("Content-Length", "100")
 			w.WriteHeader(200)
 			w.(http.Flusher).Flush()
 			<-r.Context().Done()

@@ -39,7 +39,9 @@ func (c *conn) keepAliveFor(req *Request) {
 type Interrupt struct {
 	mu      sync.Mutex
 	fired   bool
-	conn    *conn // nil outside an exchange
+	warning string // for the stream that firing has cut off
+	conn    *conn  // nil outside an exchange
+	streams bool   // the attempt has sent its request, and reads a stream
 	closing sync.WaitGroup
 }
 
@@ -48,7 +50,22 @@ type Interrupt struct {
 func (i *Interrupt) Fire() {
 	i.mu.Lock()
 	defer i.mu.Unlock()
-	i.fired = true
+	i.fire(warnStreamEvicted)
+}
+
+// EndStream is Fire, but only for an attempt that reads the streamed body of a 2xx. That attempt
+// stays delivered, and gets a Result.Warning.
+func (i *Interrupt) EndStream() {
+	i.mu.Lock()
+	defer i.mu.Unlock()
+	if i.streams && !i.fired {
+		i.fire(warnStreamStopped)
+	}
+}
+
+// fire closes the attempt's connection. i.mu must be held.
+func (i *Interrupt) fire(warning string) {
+	i.fired, i.warning = true, warning
 	if i.conn != nil {
 		i.closing.Go(i.conn.abort) // closing waits for the connection's reader
 	}
@@ -58,7 +75,7 @@ func (i *Interrupt) Fire() {
 func (i *Interrupt) Reset() {
 	i.mu.Lock()
 	defer i.mu.Unlock()
-	i.fired = false
+	i.fired, i.warning = false, ""
 }
 
 // attach makes Fire close c, and reports whether the attempt may continue. i may be nil.
@@ -74,13 +91,33 @@ func (i *Interrupt) attach(c *conn) bool {
 	return !i.fired
 }
 
+// beginStream lets EndStream end the attempt, until detach. i may be nil.
+func (i *Interrupt) beginStream() {
+	if i == nil {
+		return
+	}
+	i.mu.Lock()
+	defer i.mu.Unlock()
+	i.streams = true
+}
+
+// streamWarning returns the Result.Warning of a stream that i has ended, or "". i may be nil.
+func (i *Interrupt) streamWarning() string {
+	if i == nil {
+		return ""
+	}
+	i.mu.Lock()
+	defer i.mu.Unlock()
+	return i.warning
+}
+
 // detach undoes attach, and reports whether the connection was closed.
 func (i *Interrupt) detach() (fired bool) {
 	if i == nil {
 		return false
 	}
 	i.mu.Lock()
-	fired, i.conn = i.fired, nil
+	fired, i.conn, i.streams = i.fired, nil, false
 	i.mu.Unlock()
 	if fired {
 		i.closing.Wait()

@@ -73,8 +73,8 @@ type Options struct {
 	// to its address, it is closed sooner: within the DNS TTL, or a minute at most. Default 5 min.
 	ConnDuration time.Duration
 	// BodyDuration is how long an attempt may spend on the response body
-	// once the status is known; it never extends the attempt's deadline.
-	// Default 1 s.
+	// once the status is known; it never extends the attempt's deadline. It does not
+	// apply to a body that is captured or streamed. Default 1 s.
 	BodyDuration time.Duration
 	// Lookups is how many DNS lookups are made concurrently. Sixteen times as many may
 	// wait; more fail as DNS failures. Default 256.

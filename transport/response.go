@@ -35,6 +35,10 @@ type responseHead struct {
 	cut     bool // the connection ended inside the head
 	mark    proxyMark
 
+	// openEnded is true if the body has no length, and the target has promised to mark its end: with
+	// the last chunk, or by closing the connection.
+	openEnded bool
+
 	announces   bool  // there is a Keep-Alive header with a timeout
 	idleSeconds int64 // that timeout
 
@@ -52,7 +56,7 @@ type responseHead struct {
 	retryAfter []byte // as the target sent it
 	headers    []byte // diagnostic headers, in the format of Result.Headers
 
-	http11, keepAlive, encoded bool
+	http11, keepAlive, willClose, encoded bool
 }
 
 // contentEncoding is a supported compression format of response bodies.
@@ -92,16 +96,17 @@ func (h *responseHead) read(br *bufio.Reader, method string) error {
 		if h.status >= 100 && h.status < 200 && h.status != 101 {
 			continue
 		}
+		h.willClose = h.willClose || !h.http11 && !h.keepAlive
 		switch {
 		case method == "HEAD" || h.status < 200 || h.status == 204 || h.status == 304:
 			h.length, h.chunked = 0, false
 		case h.chunked:
 			h.close = h.close || h.length >= 0 || !h.http11
-			h.length = -1
-		case h.length < 0:
-			h.close = true // the body runs until EOF
+			h.length, h.openEnded = -1, true
+		case h.length < 0: // the body runs until EOF
+			h.close, h.openEnded = true, h.willClose
 		}
-		h.close = h.close || !h.http11 && !h.keepAlive
+		h.close = h.close || h.willClose
 		return nil
 	}
 	return errInterimHeads
@@ -224,7 +229,7 @@ func (h *responseHead) parseConnection(list []byte) {
 	for more := true; more; {
 		var option []byte
 		option, list, more = nextItem(list)
-		h.close = h.close || equalFold(option, "close")
+		h.willClose = h.willClose || equalFold(option, "close")
 		h.keepAlive = h.keepAlive || equalFold(option, "keep-alive")
 	}
 }

@@ -110,6 +110,12 @@ type Result struct {
 	// Response is the whole response, if Request.Capture has asked for it.
 	Response *Response
 
+	// BodyDuration is how long a captured or streamed body took after Latency. Otherwise it is 0.
+	BodyDuration time.Duration
+
+	// Warning says why the streamed body of a 2xx was not read to its end.
+	Warning string
+
 	RetryAfter    time.Duration // at most 12 h, or a day with Request.QStash; only with HasRetryAfter
 	HasRetryAfter bool
 

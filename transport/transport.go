@@ -251,7 +251,7 @@ func (t *Transport) sendOn(c *conn, req *Request, res *Result) (f *fault, resend
 		if keep {
 			c.owner = req.tenant()
 			c.rest()
-			t.pool.put(c, res.Started.Add(res.Latency))
+			t.pool.put(c, res.Started.Add(res.Latency+res.BodyDuration))
 		} else {
 			t.pool.drop(c, why)
 		}

@@ -51,8 +51,9 @@ func (w *attempter) classify(made *delivery.Attempt) {
 	} else {
 		w.ended.Took += w.script.took
 	}
-	if res.Response != nil {
-		w.ended.Took += res.Response.BodyDuration // it has kept its slot
+	w.ended.Took += res.BodyDuration // it has kept its slot
+	if res.Warning != "" {
+		w.warnings = append(w.warnings, res.Warning)
 	}
 	o.Core.Metrics.ObserveAttempt(made, res.Connected)
 	switch {
