@@ -109,6 +109,7 @@ func (w *world) expectConditions() (x expectation) {
 		x.add(e.paused, false, "notice destination_paused", e.id)
 		x.add(e.blocker() != nil, false, "customer's endpoint_blocked", e.id)
 		x.add(e.disabledByServer && !leapt, e.disabledByServer, "customer's endpoint_disabled", e.id)
+		x.add(false, e.disabled && hasPending, "customer's destination_throttled", "flow:"+e.id) // they are dropped at its pace
 		if h := &e.health; !e.disabled && !e.paused && e.blocker() == nil {
 			isDown := !leapt && h.isLasting(hasPending) && (h.refused || h.succeededAt.IsZero())
 			x.add(isDown, h.mayFail || leapt && !h.failedAt.IsZero(), "customer's endpoint_failing", e.id)
