@@ -334,12 +334,15 @@ func TestWrongClockSendsNothingThatHasExpired(t *testing.T) {
 			eachWayToLeap(t, nil, func(t *testing.T, s *leapingShop, set func(time.Duration)) {
 				box.status.Store(500)
 				id := s.send(box.target, func(s *Send) {
-					s.Policy.BaseDelay, s.ExpiresAt = 2*time.Minute, time.Now().Add(time.Minute)
+					s.Policy.BaseDelay, s.ExpiresAt = 30*time.Second, time.Now().Add(time.Minute)
 				}).ID
 				s.expect(id, StatusRetrying)
 				box.status.Store(200)
+				s.pause(box.target, true)
 				set(leap)
-				letPass(3 * time.Minute)
+				letPass(2 * time.Minute)
+				s.pause(box.target, false)
+				letPass(time.Minute)
 				set(0)
 				letPass(time.Minute)
 				d, err := s.read(id)

@@ -19,6 +19,8 @@ type deliveryView struct {
 		Error  string `json:"error"`
 		Target string `json:"target"` // if it is not the delivery's
 		Manual bool   `json:"manual"`
+
+		Next time.Time `json:"next_attempt_at"`
 	} `json:"attempts"`
 	Callback        callbackView `json:"callback"`
 	FailureCallback callbackView `json:"failure_callback"`

@@ -309,11 +309,15 @@ func (w *world) receiveWebhook(r *request) {
 // reports whether there were any.
 func (w *world) noteEndings() (found bool) {
 	for _, d := range w.entries {
-		if _, ends := d.ending(time.Now()); !ends || !d.pending() || d.inFlight != nil {
+		if !d.pending() || d.inFlight != nil {
+			continue
+		}
+		at := w.expiryHorizon(d)
+		if _, ends := d.ending(at); !ends {
 			continue
 		}
 		for shown := get[deliveryView](w, d.path()).Attempts; len(d.attempts) < len(shown) && d.pending(); found = true {
-			end, ends := d.ending(time.Now())
+			end, ends := d.ending(at)
 			if !ends || !strings.Contains(shown[len(d.attempts)].Error, end.cause) {
 				break
 			}
@@ -325,6 +329,17 @@ func (w *world) noteEndings() (found bool) {
 		}
 	}
 	return found
+}
+
+// expiryHorizon returns the time that may be compared with a delivery's expiry. That is the time of
+// the planned retry after an attempt that was not manual, and otherwise now.
+func (w *world) expiryHorizon(d *entry) time.Time {
+	if n := len(d.attempts); n > 0 && !d.expiresAt.IsZero() && !d.attempts[n-1].manual {
+		if shown := get[deliveryView](w, d.path()).Attempts; len(shown) > n && shown[n-1].Next.After(time.Now()) {
+			return shown[n-1].Next
+		}
+	}
+	return time.Now()
 }
 
 // noteDisabled adds the endpoints that the server has disabled to the ledger, if they have failed

@@ -98,7 +98,6 @@ type ending struct {
 // The endings. A delivery that could be sent again becomes a dead letter, so that its owner finds
 // it. It is canceled only if its owner has deleted what it needs.
 var (
-	expired        = &ending{delivery.DeadLetter, delivery.OutcomeFailed, "expired: the delivery's expires_at had passed"}
 	domainRemoved  = &ending{delivery.Rejected, delivery.OutcomeRejected, "canceled: the destination's domain is no longer verified"}
 	accountDeleted = &ending{delivery.Rejected, delivery.OutcomeRejected, "canceled: the account was deleted"}
 
@@ -159,7 +158,12 @@ func (w *attempter) attempt(now time.Time) *attemptResult {
 		return nil
 	}
 	w.classify(&made)
-	return w.encode(next.Lane, &made, w.plan(&made))
+	status := w.plan(&made)
+	done := w.encode(next.Lane, &made, status)
+	if status == delivery.Retrying {
+		w.expireEarly(done, &made)
+	}
+	return done
 }
 
 // ownURL returns the URL before any script. A script's URL can have secrets or parts of the payload, so

@@ -35,7 +35,8 @@ type attemptResult struct {
 	withheld bool // the endpoint's script or filter has canceled the request; this is not a failure
 	filtered bool // the endpoint's filter has canceled the request; implies withheld
 
-	webhooks [][]byte // the commands that create operational webhooks about the attempt
+	webhooks [][]byte       // the commands that create operational webhooks about the attempt
+	next     *attemptResult // the expiry that is recorded right after this attempt, or nil
 
 	reported  bool // cmd contains callbacks, so the state may retain it and it must not be reused
 	truncated bool // a request or response body in the callbacks was truncated

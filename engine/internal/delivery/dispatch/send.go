@@ -17,9 +17,9 @@ func (w *attempter) resolveSend() (err error) {
 		w.route.policy = &w.formula
 	}
 	// Read the clock anew, because queueing the previous record may have blocked.
-	if rec.ExpiresAt != 0 && !w.found.Row.Replayed {
+	if w.canExpire() {
 		if passed, certain := c.Clock.Passed(rec.ExpiresAt); certain {
-			w.route.ending = expired
+			w.route.ending = w.expired()
 			return nil
 		} else if passed {
 			return errUndecided

@@ -46,8 +46,10 @@ func (d *Dispatcher) work(w *worker) {
 			// the retry started first, and finishAttempt would free the retry's slot.
 			result := w.attempt(w.now)
 			act = d.finishAttempt(w, result != nil)
-			if result != nil {
+			for result != nil {
+				next := result.next // record may release the result
 				d.record(result)
+				result = next
 			}
 		case actionReadPage:
 			page, err := d.readPage(w.page)
