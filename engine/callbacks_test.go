@@ -17,6 +17,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/harepost/harepost/engine/command"
+	"github.com/harepost/harepost/test/must"
 	"github.com/harepost/harepost/transport"
 )
 
@@ -393,5 +394,78 @@ func TestCallbacksAreEncryptedAndRepeatALargeSource(t *testing.T) {
 				t.Errorf("entry %d has a header or a response in clear text", index)
 			}
 		})
+	})
+}
+
+// A job and its callbacks fail in one outage. The callbacks' receiver accepts their second attempt.
+func TestReplayCancelsTheCallbacksOfTheFailureThatItUndoes(t *testing.T) {
+	simulateCallbacks(t, nil, func(t *testing.T, s *callbackShop) {
+		post := func(path string, change func(*Send)) DeliveryID {
+			id := s.post(path, func(send *Send) {
+				send.Policy.MaxAttempts = 1
+				send.Callback, send.FailureCallback = s.callback("/404,200"), s.callback("/404,200")
+				change(send)
+			})
+			s.after(time.Minute)
+			return id
+		}
+		callbackIDs := func(id DeliveryID) (ids []DeliveryID) {
+			callbacks, _ := s.callbacksOf(id)
+			for _, c := range callbacks {
+				ids = append(ids, c.ID)
+			}
+			return ids
+		}
+		// replay replays the deliveries in turn, and returns their statuses.
+		replay := func(ids ...DeliveryID) (statuses string) {
+			for _, id := range ids {
+				succeeds(t)(s.e.Replay(t.Context(), s.a, id))
+				s.after(time.Minute)
+				d := s.get(id)
+				if last := d.Attempts[len(d.Attempts)-1]; d.Status == StatusCanceled && !strings.Contains(last.Error, "was replayed") {
+					t.Errorf("a callback is canceled with %q", last.Error)
+				}
+				statuses += d.Status.String() + " "
+			}
+			return strings.TrimSpace(statuses)
+		}
+		want := func(what, got, want string) {
+			t.Helper()
+			if got != want {
+				t.Errorf("%s: %q, want %q", what, got, want)
+			}
+		}
+		unchanged := func(*Send) {}
+
+		cured := post("/500,200", unchanged)
+		want("a job that succeeds", replay(cured), "delivered")
+		want("its callbacks: ended, failed, and the replay's", replay(callbackIDs(cured)...), "canceled canceled delivered")
+
+		broken := post("/500", unchanged)
+		want("a job that fails again", replay(broken), "dead_letter")
+		want("its callbacks", replay(callbackIDs(broken)...), "canceled canceled delivered delivered")
+
+		want("the callbacks of a job that is not replayed", replay(callbackIDs(post("/500", unchanged))...), "delivered delivered")
+
+		each := post("/500,500,200", func(send *Send) { send.Policy.MaxAttempts, send.Callback.EachAttempt = 2, true })
+		replay(each)
+		want("the callbacks of each attempt", replay(callbackIDs(each)...), "delivered canceled canceled delivered")
+
+		twice := post("/200", unchanged)
+		replay(twice)
+		want("the callbacks of successes", replay(callbackIDs(twice)...), "delivered delivered")
+
+		gone := post("/500", unchanged)
+		orphans := callbackIDs(gone)
+		replay(gone)
+		purged, err := s.e.ControlDeliveries(t.Context(), s.a, JobPurge, []DeliveryID{gone})
+		s.check(err)
+		must.Equal(t, "purged jobs", len(purged), 1)
+		want("the callbacks of a purged job", replay(orphans...), "delivered delivered")
+
+		qstash := post("/500,200", func(send *Send) { send.QStash.Enabled, send.Callback = true, nil })
+		replay(qstash)
+		want("QStash's failure callback", replay(callbackIDs(qstash)...), "delivered")
+		s.verify()
 	})
 }

@@ -96,10 +96,12 @@ type ending struct {
 }
 
 // The endings. A delivery that could be sent again becomes a dead letter, so that its owner finds
-// it. It is canceled only if its owner has deleted what it needs.
+// it. It is canceled only if its owner has deleted what it needs, or has made it outdated.
 var (
 	domainRemoved  = &ending{delivery.Rejected, delivery.OutcomeRejected, "canceled: the destination's domain is no longer verified"}
 	accountDeleted = &ending{delivery.Rejected, delivery.OutcomeRejected, "canceled: the account was deleted"}
+
+	callbackOutdated = &ending{delivery.Canceled, delivery.OutcomeRejected, "canceled: not sent, because the delivery was replayed after the failure that this callback reports"}
 
 	endpointDisabled = &ending{delivery.Rejected, delivery.OutcomeRejected, "canceled: not sent, because the endpoint is disabled"}
 	unsubscribed     = &ending{delivery.Rejected, delivery.OutcomeRejected, "canceled: not sent, because the endpoint no longer subscribes to the message"}

@@ -3,6 +3,7 @@ package dispatch
 import (
 	"errors"
 	"net/http"
+	"slices"
 	"time"
 
 	"github.com/harepost/harepost/engine/account"
@@ -31,6 +32,30 @@ const (
 	// The scheduler's claims cannot, because they end before the command is queued.
 	maxLargeReports = 4
 )
+
+// isOutdatedCallback reports whether the current callback reports a permanent failure that a replay
+// has since undone. The replay has callbacks of its own.
+func (w *attempter) isOutdatedCallback() bool {
+	rec := &w.record
+	id, err := delivery.ParseID(rec.CallbackOf)
+	if err != nil || rec.QStash.Enabled {
+		return false
+	}
+	var beforeReplay []delivery.Attempt
+	_ = w.opts.Core.Read(func(st *state.State) error { // if its delivery is gone or unreadable, the callback is sent
+		source, err := st.Find(account.ID(rec.Account), id)
+		if err != nil || !source.Row.Replayed {
+			return err
+		}
+		attempts, err := source.Row.DecodeAttempts()
+		beforeReplay = attempts[:min(source.Row.Base, len(attempts))]
+		return err
+	})
+	return slices.ContainsFunc(beforeReplay, func(a delivery.Attempt) bool {
+		isFinalFailure := a.Outcome != delivery.OutcomeDelivered && a.NextAttemptAt.IsZero()
+		return a.FailureCallbackID == rec.ID || a.CallbackID == rec.ID && isFinalFailure
+	})
+}
 
 // captureResponse makes the transport keep the response for the callbacks of the current send.
 func (w *attempter) captureResponse() {

@@ -25,6 +25,10 @@ func (w *attempter) resolveSend() (err error) {
 			return errUndecided
 		}
 	}
+	if rec.CallbackOf != "" && w.isOutdatedCallback() {
+		w.route.ending = callbackOutdated
+		return nil
+	}
 	if err := w.takePayload(); err != nil {
 		return err
 	}
