@@ -5,8 +5,10 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
+	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/internal/private"
 )
 
@@ -272,6 +274,26 @@ func TestStopReplay(t *testing.T) {
 	}
 }
 
+func TestRemindersAreCanceledByTheirKeysInALoop(t *testing.T) {
+	t.Parallel()
+	s, key := startDev(t)
+	target, sends := startReceiver(t, 200).url, make([]string, 1000)
+	for i := range sends {
+		sends[i] = later(target, fmt.Sprintf(`,"idempotency_key":"reminder-%d"`, i))
+	}
+	s.do("POST", "/v1/send/batch", key, "["+strings.Join(sends, ",")+"]").want(202)
+	var jobs []string
+	for i := range 40 {
+		job := s.do("POST", "/v1/deliveries/cancel", key, fmt.Sprintf(`{"filter":{"idempotency_key":"reminder-%d"}}`, i)).want(202)
+		jobs = append(jobs, job["job_id"].(string))
+	}
+	for _, id := range jobs {
+		if j := s.awaitJob(key, id); j["done"] != 1.0 {
+			t.Errorf("a job has ended as %v", j)
+		}
+	}
+}
+
 // A typo must never widen a filter.
 func TestBulkRejectsMistypedRequests(t *testing.T) {
 	t.Parallel()
@@ -353,6 +375,34 @@ func TestJobEchoesItsFilter(t *testing.T) {
 	a.want(202)
 	if !strings.Contains(a.body, `"filter":`+filter) {
 		t.Errorf("%s, want %s in it", a.body, filter)
+	}
+}
+
+// beginRefusedJobs asks for jobs at the limit of running jobs. The requests wait for a place beside
+// the rest of the tour, and finish checks their responses.
+func (r *tour) beginRefusedJobs() (finish func()) {
+	s := startServer(r.t, Options{Dev: true}, func(o *engine.Options) { o.JobsPerAccount = 1 })
+	key, send := s.account(), later(startReceiver(r.t, 200).url, "")
+	s.do("POST", "/v1/send/batch", key, "["+strings.Repeat(send+",", 999)+send+"]").want(202)
+	const change = `{"filter":{},"change":{"delay_ms":7200000},"rate_per_second":1}`
+	s.do("POST", "/v1/deliveries/change", key, change).want(202)
+	requests := []struct{ method, path, query, body string }{
+		{"POST", "/v1/deliveries/change", "", change}, {"POST", "/v1/deliveries/cancel", "", `{"filter":{}}`},
+		{"POST", "/v1/dead-letters/replay", "", `{"filter":{}}`}, {"DELETE", "/v1/dead-letters", "?all=true", ""},
+	}
+	responses := make([]*response, len(requests))
+	var waiting sync.WaitGroup
+	for i, q := range requests {
+		waiting.Go(func() { responses[i] = s.do(q.method, q.path+q.query, key, q.body) })
+	}
+	return func() {
+		waiting.Wait()
+		for i, a := range responses {
+			if a.refused(429, "bulk operations", "nothing was started"); a.header.Get("Retry-After") != "1" {
+				r.t.Errorf("%s: Retry-After %q", a.what, a.header.Get("Retry-After"))
+			}
+			r.saw(requests[i].method, requests[i].path, a.status)
+		}
 	}
 }
 

@@ -224,11 +224,13 @@ func TestEveryDocumentedResponse(t *testing.T) {
 	t.Parallel()
 	c := checkerOf(t, "/v1/")
 	r := newTour(t, c)
+	finishRefusedJobs := r.beginRefusedJobs()
 	r.successes()
 	r.general("/v1", slices.Sorted(maps.Keys(c.Operations())))
 	r.particular()
 	r.sessions()
 	r.duringUpgrade()
+	finishRefusedJobs()
 	r.end()
 }
 

@@ -463,17 +463,40 @@ func TestACancelledJobStops(t *testing.T) {
 	if left := after.Remaining(); after.Matched >= 0 && left != after.Matched-after.Done {
 		t.Errorf("%d remain of %d after %d", left, after.Matched, after.Done)
 	}
-	for range e.opts.JobsPerAccount {
-		if _, err := e.StartJob(ctx, a, JobReplay, Filter{}, 1); err != nil {
-			t.Fatal(err)
+}
+
+func TestJobWaitsForAPlaceWithoutDelayingTheRunningJobs(t *testing.T) {
+	simulateCallbacks(t, nil, func(t *testing.T, s *callbackShop) {
+		for range 50 {
+			s.post("/200", func(send *Send) { send.NotBefore = s.e.Now().Add(oneDay) })
 		}
-	}
-	if _, err := e.StartJob(ctx, a, JobReplay, Filter{}, 1); !errors.Is(err, ErrTooMany) {
-		t.Errorf("one job too many: %v", err)
-	}
-	if jobs, err := e.Jobs(ctx, a); err != nil || len(jobs) != e.opts.JobsPerAccount+1 {
-		t.Errorf("%d jobs, %v", len(jobs), err)
-	}
+		// start starts a job that postpones one delivery a second.
+		start := func() (Job, time.Duration, error) {
+			began := time.Now()
+			j, err := s.e.StartChange(t.Context(), s.a, Filter{}, &Change{NextAttemptAt: began.Add(2 * oneDay)}, 1)
+			return j, time.Since(began), err
+		}
+		var last Job
+		for range s.e.opts.JobsPerAccount {
+			j, waited, err := start()
+			if last = j; err != nil || waited > time.Second {
+				t.Fatalf("a job within the limit: %v after %v", err, waited)
+			}
+		}
+		if _, waited, err := start(); !errors.Is(err, ErrTooMany) || waited < 5*time.Second || waited > 7*time.Second {
+			t.Errorf("one job too many: %v after %v", err, waited)
+		}
+		if j, err := s.e.Job(t.Context(), s.a, last.ID); err != nil || j.Done < 4 {
+			t.Errorf("a running job has changed %d deliveries meanwhile: %v", j.Done, err)
+		}
+		time.AfterFunc(2*time.Second, func() { succeeds(t)(s.e.CancelJob(t.Context(), s.a, last.ID)) })
+		if _, waited, err := start(); err != nil || waited < 2*time.Second || waited > 3*time.Second {
+			t.Errorf("a job whose place becomes free: %v after %v", err, waited)
+		}
+		if jobs, err := s.e.Jobs(t.Context(), s.a); err != nil || len(jobs) != s.e.opts.JobsPerAccount+1 {
+			t.Errorf("%d jobs, %v", len(jobs), err)
+		}
+	})
 }
 
 // verifyState checks that the state is consistent. It retries, because an attempt recorded during

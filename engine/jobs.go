@@ -14,8 +14,9 @@ func (e *Engine) CountMatching(ctx context.Context, a AccountID, k JobKind, f Fi
 // StartJob starts a bulk operation on the matching deliveries accepted so far. Replays and purges
 // apply to dead letters, and cancellations to pending deliveries. A job resumes after a restart.
 //
-// StartJob returns ErrTooMany if the account already runs Options.JobsPerAccount jobs. Like a send,
-// a replay is refused if the account is suspended or storage is full.
+// If the account already runs Options.JobsPerAccount jobs, StartJob waits about five seconds for one
+// to finish, and then returns ErrTooMany. Like a send, a replay is refused if the account is
+// suspended or storage is full.
 func (e *Engine) StartJob(ctx context.Context, a AccountID, k JobKind, f Filter, ratePerSecond int) (Job, error) {
 	return e.jobs.StartJob(ctx, a, k, f, ratePerSecond)
 }

@@ -85,7 +85,7 @@ func (h *Handlers) changeDeliveries(c *web.Call) error {
 	}
 	j, err := h.Engine.StartChange(c.Context, c.Account, k.filter.Filter, change, k.rate)
 	if err != nil {
-		return err
+		return explainJobLimit(err)
 	}
 	return jsonenc.RespondLine(c.HTTP, fasthttp.StatusAccepted, showJob(&j), warnings)
 }

@@ -2,6 +2,8 @@ package native
 
 import (
 	"context"
+	"errors"
+	"time"
 
 	"github.com/valyala/fasthttp"
 
@@ -103,7 +105,18 @@ func (h *Handlers) startJob(c *web.Call, k *bulkRequest) error {
 	}
 	j, err := h.Engine.StartJob(c.Context, c.Account, k.kind, k.filter.Filter, k.rate)
 	if err != nil {
-		return err
+		return explainJobLimit(err)
 	}
 	return jsonenc.RespondLine(c.HTTP, fasthttp.StatusAccepted, showJob(&j))
+}
+
+// explainJobLimit converts the error of a job's start. Unlike other limits, that on running jobs is temporary.
+func explainJobLimit(err error) error {
+	if !errors.Is(err, engine.ErrTooMany) {
+		return err
+	}
+	return &problem.Problem{
+		Status: fasthttp.StatusTooManyRequests, Message: err.Error(), RetryAfter: time.Second,
+		Detail: "nothing was started; retry when one has finished, or cancel or change a single delivery by its queue_id",
+	}
 }

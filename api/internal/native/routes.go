@@ -66,14 +66,14 @@ func (h *Handlers) routes() []web.Route {
 				"skips the deliveries that the change does not fit. The scopes are the same as for one delivery.",
 			In:        "BulkChange",
 			Out:       web.Out(200, "DryRun", "With dry_run: how many deliveries match, and how many would be skipped.").Or(202, "Job", "The job has started. It resumes after a restart."),
-			Responses: []string{"Forbidden", "UpgradeNodes", "StorageFull"},
+			Responses: []string{"Forbidden", "UpgradeNodes", "TooManyJobs", "StorageFull"},
 		}},
 		{Method: "POST", Path: "/v1/deliveries/cancel", Access: Account, Scope: web.Full, Handle: h.CancelDeliveries, Flags: web.DryRun, Doc: web.Doc{
 			ID: "cancelDeliveries", Tag: "Dead letters and control", Summary: "Cancel pending deliveries by filter",
 			Description: "Starts a job that cancels every queued or retrying delivery that matches the filter.",
 			In:          "Bulk",
 			Out:         web.Out(200, "DryRun", "With dry_run: the number of matching deliveries.").Or(202, "Job", "The job has started. It resumes after a restart."),
-			Responses:   []string{"UpgradeNodes"},
+			Responses:   []string{"UpgradeNodes", "TooManyJobs"},
 		}},
 		{Method: "POST", Path: "/v1/deliveries/{id}/cancel", Access: Account, Scope: web.Full, Handle: h.CancelDelivery, Doc: web.Doc{
 			ID: "cancelDelivery", Tag: "Dead letters and control", Summary: "Cancel a pending delivery",
@@ -99,14 +99,14 @@ func (h *Handlers) routes() []web.Route {
 				"does a request body.",
 			Params:    withFilters("DeadStatus", "PurgeAll", "PurgeDryRun", "PurgeRate"),
 			Out:       web.Out(200, "DryRun", "With dry_run: the number of matching deliveries.").Or(202, "Job", "The job has started. It resumes after a restart."),
-			Responses: []string{"UpgradeNodes"},
+			Responses: []string{"UpgradeNodes", "TooManyJobs"},
 		}},
 		{Method: "POST", Path: "/v1/dead-letters/replay", Access: Account, Scope: web.Support, Handle: h.ReplayDeadLetters, Flags: web.DryRun, Doc: web.Doc{
 			ID: "replayDeadLetters", Tag: "Dead letters and control", Summary: "Replay dead letters by filter",
 			Description: "Starts a job that requeues every matching dead letter, as POST /v1/deliveries/{id}/replay does for a single delivery.",
 			In:          "Bulk",
 			Out:         web.Out(200, "DryRun", "With dry_run: the number of matching deliveries.").Or(202, "Job", "The job has started. It resumes after a restart."),
-			Responses:   []string{"Suspended", "UpgradeNodes", "StorageFull"},
+			Responses:   []string{"Suspended", "UpgradeNodes", "TooManyJobs", "StorageFull"},
 		}},
 		{Method: "GET", Path: "/v1/failures", Access: Account, Scope: web.Read, Handle: h.ListFailures, Flags: AcrossAccounts, Doc: web.Doc{
 			ID: "listFailures", Tag: "Dead letters and control", Summary: "Group failures by destination and cause",

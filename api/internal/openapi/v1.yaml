@@ -354,6 +354,11 @@ components:
       description: The account has exceeded its rate limit. Retry-After gives the time until the next send is accepted.
       headers: {Retry-After: {$ref: Retry-After}}
       content: {application/json: {schema: {$ref: Error}, example: {error: rate limit exceeded, detail: the account has reached its limit of sends per minute; retry later}}}
+    TooManyJobs:
+      x-status: 429
+      description: The account runs its maximum of bulk operations, and none has finished within five seconds. Nothing was started.
+      headers: {Retry-After: {$ref: Retry-After}}
+      content: {application/json: {schema: {$ref: Error}, example: {error: 'too many: 16 bulk operations of the account run already'}}}
     HeadTooLarge:
       x-status: 431
       description: Request line and headers are too large.

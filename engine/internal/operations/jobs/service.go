@@ -150,8 +150,21 @@ func (s *Service) newJob(a account.ID, k job.Kind, f delivery.Filter, ratePerSec
 	}, nil
 }
 
-// start commits a result of newJob, if the cluster can read it and the account may run another job.
-func (s *Service) start(ctx context.Context, j job.Job) (job.Job, error) {
+// placeWait is how long a new job waits for one of its account's running jobs to finish.
+const placeWait = 5 * time.Second
+
+// start is tryStart, but waits for a place. It does so without the account's lock, which the running jobs need.
+func (s *Service) start(ctx context.Context, j job.Job) (started job.Job, err error) {
+	began := time.Now()
+	err = s.await(ctx, s.core.Term(), nil, func() (ended bool, err error) {
+		started, err = s.tryStart(ctx, j)
+		return !errors.Is(err, core.ErrTooMany) || time.Since(began) >= placeWait, err
+	})
+	return started, err
+}
+
+// tryStart commits a result of newJob, if the cluster can read it and the account may run another job.
+func (s *Service) tryStart(ctx context.Context, j job.Job) (job.Job, error) {
 	defer s.locks.lockAccount(j.Account)()
 	term := s.core.Term()
 	if need := filters.Need(&j.Filter); need.Version > 0 {
