@@ -1,6 +1,8 @@
 package api
 
 import (
+	"encoding/json"
+	"net/url"
 	"slices"
 	"strings"
 	"testing"
@@ -58,4 +60,38 @@ func TestDeliveryIsFoundByItsQStashID(t *testing.T) {
 	s.do("GET", "/v1/deliveries/"+messageID, key, "").wantParts(200, `"queue_id":"`+id+`"`)
 	s.do("POST", "/v1/deliveries/"+messageID+"/cancel", key, "").wantParts(200, `"status":"canceled"`)
 	s.do("GET", "/v1/deliveries/"+messageID, s.account(), "").want(404)
+}
+
+func TestFilterThatCanMatchNothingGetsAWarning(t *testing.T) {
+	t.Parallel()
+	s, key := startDev(t)
+	const day, next = "2027-01-04T00:00:00Z", "2027-01-05T00:00:00Z"
+	for query, want := range map[string]string{
+		"since=" + day + "&until=" + day:  "the next day",
+		"since=" + next + "&until=" + day: "since " + next + " is not earlier than until " + day,
+		"target=shop.example.com/hooks":   "begin it with https://",
+		"target=/hooks":                   "begin it with https://",
+		"cause=timout":                    "the error codes are http_status, timeout",
+
+		"since=" + day + "&until=" + next: "", "since=" + next: "", "until=" + day: "", "cause=expired": "",
+		"target=https://shop.example.com": "", "target=HTTP://shop": "", "target=http": "",
+	} {
+		values, _ := url.ParseQuery(query)
+		filter := map[string]string{}
+		for name := range values {
+			filter[name] = values.Get(name)
+		}
+		encoded, _ := json.Marshal(filter)
+		body := `{"filter":` + string(encoded)
+		for _, a := range []*response{
+			s.do("GET", "/v1/deliveries?"+query, key, ""), s.do("GET", "/v1/dead-letters?"+query, key, ""), s.do("GET", "/v1/failures?"+query, key, ""),
+			s.do("DELETE", "/v1/dead-letters?dry_run=true&"+query, key, ""), s.do("POST", "/v1/dead-letters/replay", key, body+"}"),
+			s.do("POST", "/v1/deliveries/cancel", key, body+`,"dry_run":true}`), s.do("POST", "/v1/deliveries/change", key, body+`,"change":{"delay_ms":0}}`),
+		} {
+			if a.status >= 300 || !strings.Contains(a.body, want) || strings.Contains(a.body, `"warnings"`) != (want != "") {
+				t.Errorf("%s with %s: %d %s, want the warning %q", a.what, query, a.status, a.body, want)
+			}
+		}
+	}
+	s.do("GET", "/v1/audit?since="+day+"&until="+day, key, "").wantParts(200, "the next day")
 }

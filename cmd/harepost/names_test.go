@@ -348,3 +348,16 @@ func TestSecondAccountWithANameWarns(t *testing.T) {
 	s.run("accounts create live", exit.OK, "warning: the account "+s.account+` has the name "live" too`, "harepost accounts delete acc_")
 	s.run("accounts set other --name live", exit.OK, `has the name "live" too`)
 }
+
+func TestFilterThatCanMatchNothingWarns(t *testing.T) {
+	s := openShop(t)
+	s.run("apps create Shop --uid store", exit.OK)
+	const period = " --since 2027-01-04 --until 2027-01-04"
+	for _, line := range []string{"deliveries list", "dead-letters list --all", "dead-letters replay --yes", "deliveries cancel --dry-run", "audit list", "messages list store"} {
+		s.run(line+period, exit.OK, "warning: the period is empty")
+	}
+	s.run("dead-letters purge --target shop.example.com --yes", exit.OK, "begin it with https://")
+	if _, _, stderr := runHere(t, "messages", "list", "store", "--since", "2027-01-04", "--until", "2027-01-05"); strings.Contains(stderr, "warning") {
+		t.Errorf("a whole day: %s", stderr)
+	}
+}

@@ -14,6 +14,7 @@ import (
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/internal/audit"
+	"github.com/harepost/harepost/internal/phrase"
 	"github.com/harepost/harepost/internal/private"
 )
 
@@ -31,6 +32,9 @@ func (h *Handlers) listAudit(c *web.Call) error {
 	q, err := readList(h, c, audit.ParseID, func(name, value string) (bool, error) { return setAuditField(&f, name, value) })
 	if err != nil {
 		return err
+	}
+	if text := phrase.EmptyPeriod("since", f.Since, "until", f.Until); text != "" {
+		q.warnings.Warn(text)
 	}
 	if f.Account != 0 && f.Object != "" {
 		if app, err := h.Engine.Catalog().App(c.Context, c.Account, f.Object); err == nil {

@@ -71,6 +71,7 @@ func (h *Handlers) changeDeliveries(c *web.Call) error {
 	if err := h.warnOfSchedules(c.Account, change, warnings); err != nil {
 		return err
 	}
+	k.filter.warnIfEmpty(warnings)
 	if c.AsksDryRun() {
 		c.Reads = true
 		n, err := h.Engine.CountChanges(h.Context, c.Account, k.filter.Filter, change)

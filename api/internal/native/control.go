@@ -8,6 +8,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"github.com/harepost/harepost/api/internal/fields"
+	"github.com/harepost/harepost/api/internal/jsondec"
 	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/api/internal/web"
@@ -95,19 +96,21 @@ func (h *Handlers) startJob(c *web.Call, k *bulkRequest) error {
 	if err := h.resolve(&k.filter, c.Account); err != nil {
 		return err
 	}
+	warnings := &jsondec.Warnings{Limit: h.MaxWarnings}
+	k.filter.warnIfEmpty(warnings)
 	if c.AsksDryRun() {
 		c.Reads = true
 		n, err := h.Engine.CountMatching(h.Context, c.Account, k.kind, k.filter.Filter)
 		if err != nil {
 			return err
 		}
-		return jsonenc.RespondLine(c.HTTP, fasthttp.StatusOK, dryRunJSON{true, n})
+		return jsonenc.RespondLine(c.HTTP, fasthttp.StatusOK, dryRunJSON{true, n}, warnings)
 	}
 	j, err := h.Engine.StartJob(c.Context, c.Account, k.kind, k.filter.Filter, k.rate)
 	if err != nil {
 		return explainJobLimit(err)
 	}
-	return jsonenc.RespondLine(c.HTTP, fasthttp.StatusAccepted, showJob(&j))
+	return jsonenc.RespondLine(c.HTTP, fasthttp.StatusAccepted, showJob(&j), warnings)
 }
 
 // explainJobLimit converts the error of a job's start. Unlike other limits, that on running jobs is temporary.

@@ -103,6 +103,7 @@ func (h *Handlers) readDeliveryList(c *web.Call) (q *listQuery[engine.DeliveryID
 	})
 	if err == nil {
 		h.warnOfMaker(f.KeyID, &q.warnings)
+		f.warnIfEmpty(&q.warnings)
 		err = h.resolve(&f, c.Account)
 	}
 	return q, f, err

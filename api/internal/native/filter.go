@@ -16,6 +16,7 @@ import (
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/job"
+	"github.com/harepost/harepost/internal/phrase"
 	"github.com/harepost/harepost/internal/targeturl"
 )
 
@@ -91,6 +92,30 @@ func checkFilterName(field, value string) error {
 		return problem.Invalid(field, problem.Quote([]byte(value)), "at most "+strconv.Itoa(maxNameBytes)+" characters")
 	}
 	return nil
+}
+
+// causes are the error codes of attempts.
+var causes = []string{
+	"http_status", "timeout", "dns_failure", "connection_refused", "connection_reset", "tls_failure", "invalid_response",
+	"address_blocked", "oauth_failure", "credential_error", "script_error", "expired", "canceled",
+}
+
+// warnIfEmpty adds a warning for each field with which the filter can match nothing.
+func (f *filter) warnIfEmpty(w *jsondec.Warnings) {
+	if text := phrase.EmptyPeriod("since", f.Since, "until", f.Until); text != "" {
+		w.Warn(text)
+	}
+	target := strings.ToLower(f.TargetPrefix)
+	fitsScheme := func(scheme string) bool {
+		return strings.HasPrefix(target, scheme) || strings.HasPrefix(scheme, target)
+	}
+	if !fitsScheme("https://") && !fitsScheme("http://") {
+		w.Warn("target " + problem.Quote([]byte(f.TargetPrefix)) + " matches nothing, because it is compared with the start of the URL: " +
+			"begin it with https:// or http://, or filter by host or by a text that the target contains")
+	}
+	if f.Cause != "" && !slices.Contains(causes, f.Cause) {
+		w.Warn("cause " + problem.Quote([]byte(f.Cause)) + " matches nothing: the error codes are " + strings.Join(causes, ", "))
+	}
 }
 
 // resolve looks up a filter's application and endpoint. In a list of all accounts, an application

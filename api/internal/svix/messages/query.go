@@ -9,6 +9,7 @@ import (
 
 	"github.com/harepost/harepost/api/internal/svix/rest"
 	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/internal/phrase"
 )
 
 // maxFilterTypes bounds the event types that one list is filtered by.
@@ -35,6 +36,9 @@ func readFilter(c *rest.Call) (fanout.Filter, content) {
 		Channel:     c.Query("channel"),
 		Tag:         c.Query("tag"),
 		WithContent: shown == withContent,
+	}
+	if text := phrase.EmptyPeriod("after", f.After, "before", f.Before); text != "" {
+		c.Warn(text)
 	}
 	if !f.After.IsZero() && f.Before.IsZero() && c.Query("iterator") == "" {
 		c.Backward = true // the list starts with its oldest page

@@ -13,6 +13,7 @@ import (
 	"github.com/harepost/harepost/api/internal/svix/endpoints"
 	"github.com/harepost/harepost/api/internal/svix/rest"
 	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/internal/phrase"
 )
 
 // maxRecoverRange has five spare minutes, so that a client can ask for exactly 14 days ago.
@@ -81,6 +82,9 @@ func start(c *rest.Call, sel fanout.Selection) error {
 	// A recovery accepts an empty period, as in release 0.2.0.
 	if sel.Kind != fanout.Failed && !sel.Until.IsZero() && sel.Since.After(sel.Until) {
 		return rest.BadRequest("invalid_range", "since must not be after until")
+	}
+	if text := phrase.EmptyPeriod("since", sel.Since, "until", sel.Until); text != "" {
+		c.Warn(text)
 	}
 	e, err := endpoints.Find(c)
 	if err != nil {

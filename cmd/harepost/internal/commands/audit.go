@@ -14,6 +14,7 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 	"github.com/harepost/harepost/cmd/harepost/internal/view"
 	"github.com/harepost/harepost/internal/apicall"
+	"github.com/harepost/harepost/internal/phrase"
 )
 
 // AuditCmd implements "harepost audit".
@@ -52,6 +53,9 @@ func (c *auditListCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	f := client.AuditFilter{
 		AllAccounts: c.AllAccounts, Action: string(c.Action), Actor: string(c.Actor), Object: string(c.Object),
 		Since: c.Since.Ago(now), Until: c.Until.Ago(now), Limit: c.Limit,
+	}
+	if text := phrase.EmptyPeriod("--since", f.Since, "--until", f.Until); text != "" {
+		view.Warn(sh, text)
 	}
 	if c.All {
 		f.Limit = client.MaxPage

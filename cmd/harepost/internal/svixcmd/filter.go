@@ -5,12 +5,24 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/cmd/harepost/internal/flagvalue"
+	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+	"github.com/harepost/harepost/cmd/harepost/internal/view"
+	"github.com/harepost/harepost/internal/phrase"
 )
 
 // periodFlags select a period of time.
 type periodFlags struct {
 	Since flagvalue.Moment `name:"since" filter:"" placeholder:"TIME" help:"Start of the period: 2026-06-10T14:30:00Z, 2026-06-10, or 90m for 90 minutes ago."`
 	Until flagvalue.Moment `name:"until" filter:"" placeholder:"TIME" help:"End of the period. Same format as --since."`
+}
+
+// period returns the times of the flags, and warns if they select nothing.
+func (f periodFlags) period(sh *terminal.Shell, now time.Time) (since, until time.Time) {
+	since, until = f.Since.Ago(now), f.Until.Ago(now)
+	if text := phrase.EmptyPeriod("--since", since, "--until", until); text != "" {
+		view.Warn(sh, text)
+	}
+	return since, until
 }
 
 // filterFlags select messages or attempts.
@@ -24,7 +36,7 @@ type filterFlags struct {
 // maxClockSkew is how far the server's clock may be ahead without hiding the newest items.
 const maxClockSkew = 5 * time.Minute
 
-func (f filterFlags) filter(now time.Time) url.Values {
+func (f filterFlags) filter(sh *terminal.Shell, now time.Time) url.Values {
 	query := url.Values{"event_types": f.EventTypes}
 	if f.Channel != "" {
 		query.Set("channel", string(f.Channel))
@@ -32,7 +44,7 @@ func (f filterFlags) filter(now time.Time) url.Values {
 	if f.Tag != "" {
 		query.Set("tag", string(f.Tag))
 	}
-	since, until := f.Since.Ago(now), f.Until.Ago(now)
+	since, until := f.period(sh, now)
 	if !since.IsZero() && until.IsZero() { // with "after" alone, the API returns the oldest page
 		until = now.Add(maxClockSkew)
 	}

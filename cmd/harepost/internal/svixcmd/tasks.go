@@ -45,7 +45,7 @@ type taskArgs struct {
 // startTask starts a task for a period, or counts its messages. body has the request's other fields.
 func (e taskArgs) startTask(sh *terminal.Shell, api *remote.Session, suffix string, period periodFlags, body fields) error {
 	now := time.Now()
-	since, until := period.Since.Ago(now), period.Until.Ago(now)
+	since, until := period.period(sh, now)
 	if since.IsZero() {
 		return exit.Usagef("--since is required, for example --since 24h")
 	}
