@@ -12,6 +12,7 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -34,7 +35,7 @@ const (
 
 const (
 	hostsTTL        = 5 * time.Second         // TTL of entries from the hosts file
-	exchangeTimeout = 1500 * time.Millisecond // one server, one try
+	exchangeTimeout = 1500 * time.Millisecond // of a query's first try, see tryTimeout
 	pairWait        = FamilyGrace / 2         // for the second response on a shared socket
 	exchangeTries   = 2                       // rounds over the servers
 	maxAliases      = 12                      // CNAMEs followed for one name
@@ -304,16 +305,19 @@ func (c *Client) serverList() []string {
 // ask queries the servers in order until q has a conclusive response: records, no records, or no
 // such name. A result that q has already counts as the first server's.
 func (c *Client) ask(ctx context.Context, q *query) error {
-	servers, last := c.serverList(), errNoUsableAnswer
-	for range exchangeTries {
-		for _, server := range servers {
+	servers, last, timeouts := c.serverList(), errNoUsableAnswer, 0
+	for round := range exchangeTries {
+		for i, server := range servers {
 			if ctx.Err() != nil && !q.hasResult() {
 				return last
 			}
+			q.timeout = tryTimeout(timeouts, round == exchangeTries-1 && i == len(servers)-1)
 			c.exchange(ctx, server, q)
 			switch {
 			case syserr.NoSockets(q.err):
 				return q.err
+			case os.IsTimeout(q.err):
+				last, timeouts = q.err, timeouts+1
 			case q.err != nil:
 				last = q.err
 			case conclusive(q.response):
@@ -326,6 +330,21 @@ func (c *Client) ask(ctx context.Context, q *query) error {
 		}
 	}
 	return last
+}
+
+// tryTimeout returns how long a try may take after some that have timed out. The first timeout may
+// mean that the servers are slow, so the next try is long. The tries after it are short, so that a
+// lost packet can still be repeated within LookupTimeout.
+func tryTimeout(timeouts int, isLast bool) time.Duration {
+	switch {
+	case isLast:
+		return LookupTimeout - exchangeTimeout
+	case timeouts == 0:
+		return exchangeTimeout
+	case timeouts == 1:
+		return 2500 * time.Millisecond
+	}
+	return 500 * time.Millisecond
 }
 
 // Check returns an error if the servers answer neither of two control queries. One is for the root,

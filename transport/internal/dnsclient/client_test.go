@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/miekg/dns"
@@ -16,6 +17,7 @@ import (
 
 	"github.com/harepost/harepost/bench/harness"
 	"github.com/harepost/harepost/test/harnesstest"
+	"github.com/harepost/harepost/test/must"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -174,6 +176,48 @@ func TestSeveralServers(t *testing.T) {
 	}
 	if refusing.QueriesFor("a.example A ") != 1 || dead.QueriesFor("a.example A ") != 1 || good.QueriesFor("a.example A ") != 1 {
 		t.Error("the servers were not asked in turn")
+	}
+}
+
+// The delay is in the dial, because a bubble's clock stands still while a socket waits.
+func TestSlowOrLossyServersRespondWithinALookup(t *testing.T) {
+	const lost = time.Hour
+	servers := []*harness.NameServer{harnesstest.NameServer(t), harnesstest.NameServer(t)}
+	for _, s := range servers {
+		must.NoError(t, s.SetType("a.example", "TXT", "found"))
+	}
+	for scene, c := range map[string]struct {
+		delays [][]time.Duration // of each server's first and second response
+		took   time.Duration
+	}{
+		"one slow server":             {[][]time.Duration{{3 * time.Second, 3 * time.Second}}, 4500 * time.Millisecond},
+		"two slow servers":            {[][]time.Duration{{2 * time.Second, 2 * time.Second}, {2 * time.Second, 2 * time.Second}}, 3500 * time.Millisecond},
+		"the first is dead":           {[][]time.Duration{{lost, lost}, {0, 0}}, 1500 * time.Millisecond},
+		"a loss beside a dead first":  {[][]time.Duration{{lost, lost}, {lost, 0}}, 4500 * time.Millisecond},
+		"a loss beside a dead second": {[][]time.Duration{{lost, 0}, {lost, lost}}, 4 * time.Second},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			client, delays := new(Client), map[string][]time.Duration{}
+			for i, d := range c.delays {
+				client.servers, delays[servers[i].Addr()] = append(client.servers, servers[i].Addr()), d
+			}
+			client.Dialer.ControlContext = func(ctx context.Context, _, address string, _ syscall.RawConn) error {
+				delay := delays[address][0]
+				delays[address] = delays[address][1:]
+				select {
+				case <-time.After(delay):
+					return nil
+				case <-ctx.Done():
+					return ctx.Err()
+				}
+			}
+			ctx, cancel := context.WithTimeout(t.Context(), LookupTimeout)
+			defer cancel()
+			began := time.Now()
+			if _, err := client.TXT(ctx, "a.example"); err != nil || time.Since(began) != c.took {
+				t.Errorf("%s: %v after %v", scene, err, time.Since(began))
+			}
+		})
 	}
 }
 

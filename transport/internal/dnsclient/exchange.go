@@ -14,8 +14,9 @@ import (
 // A query is a question, and the result of its last round trip.
 type query struct {
 	dns.Question
-	id    uint16
-	plain bool // without EDNS0
+	id      uint16
+	plain   bool          // without EDNS0
+	timeout time.Duration // of a round trip
 
 	response *dns.Msg // with errTruncated, the part that could be parsed
 	err      error
@@ -27,7 +28,7 @@ type query struct {
 
 // newQuery returns a query for a name in canonical form.
 func newQuery(name string, qtype uint16) *query {
-	return &query{Question: dns.Question{Name: name, Qtype: qtype, Qclass: dns.ClassINET}}
+	return &query{Question: dns.Question{Name: name, Qtype: qtype, Qclass: dns.ClassINET}, timeout: exchangeTimeout}
 }
 
 func (q *query) hasResult() bool { return q.response != nil || q.err != nil }
@@ -78,7 +79,7 @@ func (c *Client) roundTrip(ctx context.Context, network, server string, queries 
 // converse waits for a response with the id and the question of each query. Stray and forged packets
 // are ignored.
 func (c *Client) converse(ctx context.Context, network, server string, queries []*query) error {
-	ctx, cancel := context.WithTimeout(ctx, exchangeTimeout)
+	ctx, cancel := context.WithTimeout(ctx, queries[0].timeout)
 	defer cancel()
 	raw, err := c.Dialer.DialContext(ctx, network, server)
 	if err != nil {

@@ -27,13 +27,14 @@ type systemConfig struct {
 	stamps   [2]fileStamp // versions of resolvConf and hosts, as last read
 	nservers []string
 	suffixes []string // resolv.conf's search list
+	minDots  int      // its option "ndots"
 	names    map[string][]netip.Addr
 }
 
 const (
 	systemConfigAge = 5 * time.Second
 	maxServers      = 3       // as the C library
-	maxSearch       = 6       // as Kubernetes writes and the C library once allowed
+	maxSearch       = 32      // as Kubernetes allows; the C library has no limit
 	maxHostsBytes   = 4 << 20 // size limit for the hosts file
 )
 
@@ -55,12 +56,12 @@ func (s *systemConfig) servers() []string {
 	return s.nservers
 }
 
-// search returns the suffixes that complete a local name, in order.
-func (s *systemConfig) search() []string {
+// search returns the suffixes that complete a local name, in order, and the option "ndots".
+func (s *systemConfig) search() (suffixes []string, minDots int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.refreshLocked(time.Now())
-	return s.suffixes
+	return s.suffixes, s.minDots
 }
 
 // hostAddrs returns the addresses of name in the hosts file.
@@ -79,7 +80,7 @@ func (s *systemConfig) refreshLocked(now time.Time) {
 	s.checked = now
 	if st := stampOf(s.resolvConf); first || st != s.stamps[0] {
 		s.stamps[0] = st
-		s.nservers, s.suffixes = readServers(s.resolvConf)
+		s.nservers, s.suffixes, s.minDots = readServers(s.resolvConf)
 	}
 	if st := stampOf(s.hosts); first || st != s.stamps[1] {
 		s.stamps[1] = st
@@ -98,12 +99,12 @@ func stampOf(path string) fileStamp {
 	return fileStamp{info.ModTime(), info.Size()}
 }
 
-// readServers returns the servers and the search list of a resolv.conf. Without a server
+// readServers returns the servers, the search list and "ndots" of a resolv.conf. Without a server
 // the local machine is asked, as resolv.conf(5) has it.
-func readServers(path string) (servers, search []string) {
+func readServers(path string) (servers, search []string, minDots int) {
 	config, err := dns.ClientConfigFromFile(path)
 	if err != nil || len(config.Servers) == 0 {
-		return []string{"127.0.0.1:53"}, nil
+		return []string{"127.0.0.1:53"}, nil, 1
 	}
 	for _, server := range config.Servers[:min(len(config.Servers), maxServers)] {
 		servers = append(servers, net.JoinHostPort(server, config.Port))
@@ -113,7 +114,7 @@ func readServers(path string) (servers, search []string) {
 			search = append(search, suffix)
 		}
 	}
-	return servers, search
+	return servers, search, config.Ndots
 }
 
 // readHosts parses a hosts file. A file that cannot be read has no names.

@@ -1,6 +1,7 @@
 package dnsclient
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,7 +11,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/miekg/dns"
+
 	"github.com/harepost/harepost/test/harnesstest"
+	"github.com/harepost/harepost/test/must"
 )
 
 // The machine's own files are read, and read again when they change.
@@ -73,14 +77,53 @@ func TestLocalNamesUseTheSearchList(t *testing.T) {
 	}
 }
 
+// The name server fails the names in broken, as a resolver outside of a cluster may.
+func TestLocalNameIsLookedUpInTheOrderOfTheCLibrary(t *testing.T) {
+	const kubernetes = "search shop.svc.cluster.local svc.cluster.local cluster.local\noptions ndots:5"
+	const compose, plain = "search corp.example\noptions ndots:0", "search corp.example"
+	const right, wrong = "10.0.0.1", "10.6.6.6"
+	for scene, c := range map[string]struct {
+		conf, hosts, name, right, wrong, broken string
+	}{
+		"a container":                  {conf: compose, name: "orders", right: "orders", wrong: "orders.corp.example"},
+		"a machine beside containers":  {conf: compose, name: "nas", right: "nas.corp.example", broken: "nas"},
+		"a machine without containers": {conf: plain, name: "orders", right: "orders.corp.example", wrong: "orders"},
+		"a Service":                    {conf: kubernetes, name: "orders.shop.svc", right: "orders.shop.svc.cluster.local", broken: "orders.shop.svc"},
+		"a Service's full name":        {conf: kubernetes, name: "a.b.svc.cluster.local", right: "a.b.svc.cluster.local", wrong: "a.b.svc.cluster.local.cluster.local"},
+		".svc without Kubernetes":      {conf: plain, name: "orders.svc", right: "orders.svc", wrong: "orders.svc.corp.example"},
+		"the hosts file":               {conf: plain, hosts: right + " orders", name: "orders", wrong: "orders.corp.example"},
+		"a long search list":           {conf: "search a b c d e f g h.example", name: "orders", right: "orders.h.example"},
+		"a public name":                {conf: kubernetes, name: "orders.shop", wrong: "orders.shop.svc.cluster.local"},
+		"a failing search domain":      {conf: "search a.example b.example", name: "orders", broken: "orders.a.example", wrong: "orders.b.example"},
+	} {
+		t.Run(scene, func(t *testing.T) {
+			server, dir := harnesstest.NameServer(t), t.TempDir()
+			setA(t, server, cmp.Or(c.right, "unused"), right)
+			setA(t, server, cmp.Or(c.wrong, "unused"), wrong)
+			server.Handle(func(w dns.ResponseWriter, q *dns.Msg) bool {
+				return q.Question[0].Name == c.broken+"." && w.WriteMsg(new(dns.Msg).SetRcode(q, dns.RcodeServerFailure)) == nil
+			})
+			conf, hosts := filepath.Join(dir, "resolv.conf"), filepath.Join(dir, "hosts")
+			must.NoError(t, os.WriteFile(conf, []byte("nameserver 127.0.0.1\n"+c.conf+"\n"), 0o600))
+			must.NoError(t, os.WriteFile(hosts, []byte(c.hosts), 0o600))
+			client := FromFiles(conf, hosts)
+			client.system.supplement = func() { client.system.nservers = []string{server.Addr()} } // resolv.conf has no ports
+			got, err := client.Addresses(t.Context(), c.name)
+			if exists := c.right != "" || c.hosts != ""; exists != (err == nil) || exists && fmt.Sprint(got.Addrs) != "["+right+"]" {
+				t.Errorf("%s has %v, %v", c.name, got.Addrs, err)
+			}
+		})
+	}
+}
+
 func TestReadServersReadsTheSearchList(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "resolv.conf")
 	text := "nameserver 10.96.0.10\nsearch shop.svc.cluster.local svc.cluster.local Cluster.Local. bad/name\noptions ndots:5\n"
 	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	servers, search := readServers(path)
-	if !slices.Equal(servers, []string{"10.96.0.10:53"}) || !slices.Equal(search, []string{"shop.svc.cluster.local", "svc.cluster.local", "cluster.local"}) {
-		t.Errorf("servers %q, search %q", servers, search)
+	servers, search, minDots := readServers(path)
+	if minDots != 5 || !slices.Equal(servers, []string{"10.96.0.10:53"}) || !slices.Equal(search, []string{"shop.svc.cluster.local", "svc.cluster.local", "cluster.local"}) {
+		t.Errorf("servers %q, search %q, ndots %d", servers, search, minDots)
 	}
 }
