@@ -3,6 +3,7 @@ package server
 import (
 	"fmt"
 	"io"
+	"time"
 
 	"github.com/VictoriaMetrics/metrics"
 
@@ -14,6 +15,7 @@ func (srv *Server) writeMetrics(w io.Writer) {
 	srv.engine.WriteMetrics(w)
 	srv.transport.WriteMetrics(w)
 	metrics.WriteProcessMetrics(w)
+	srv.openFiles.writeMetrics(w, time.Now())
 	srv.memory.writeMetrics(w)
 	srv.traces.WriteMetrics(w)
 	rules := timezone.Current()
