@@ -100,6 +100,17 @@ func TestSIGHUPReloadsEgressCA(t *testing.T) {
 	}
 }
 
+func TestDamagedEgressCAIsReportedAtTheStartAndAtAReload(t *testing.T) {
+	t.Parallel()
+	const warning = "--egress-ca skips 1 damaged certificate"
+	good := string(cmdtest.NewAuthority(t).PEM)
+	s := startServer(t, "--dev", "--egress-ca", cmdtest.TempFile(t, good+strings.Replace(good, "MII", "MIJ", 1)))
+	s.reload()
+	if n := strings.Count(s.logs(), warning); n != 2 {
+		t.Errorf("%d warnings in\n%s", n, s.logs())
+	}
+}
+
 func TestSIGHUPReloadsCertificatesWithoutHandshake(t *testing.T) {
 	t.Parallel()
 	link := filepath.Join(t.TempDir(), "current")

@@ -177,7 +177,7 @@ func (c *bucketClient) newTransport(secure bool) (*http.Transport, error) {
 		return nil, err
 	}
 	if file := variable("AWS_CA_BUNDLE"); file != "" && secure {
-		if t.TLSClientConfig.RootCAs, err = flagvalue.ReadCAs("AWS_CA_BUNDLE", file); err != nil {
+		if t.TLSClientConfig.RootCAs, _, err = flagvalue.ReadCAs("AWS_CA_BUNDLE", file); err != nil {
 			return nil, err
 		}
 	}

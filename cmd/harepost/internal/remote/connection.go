@@ -120,7 +120,7 @@ func (c Flags) HTTP() (base string, h *http.Client, err error) {
 	if err != nil {
 		return "", nil, err
 	}
-	cas, err := flagvalue.ReadCAs("--"+c.Prefix+"tls-ca", c.CAFile)
+	cas, _, err := flagvalue.ReadCAs("--"+c.Prefix+"tls-ca", c.CAFile)
 	if err != nil {
 		return "", nil, exit.With(exit.Usage, err)
 	}

@@ -108,13 +108,16 @@ func (srv *Server) announceProxy(getenv func(string) string) {
 	}
 }
 
-// warnOfExposure warns about unsafe network settings.
+// warnOfExposure warns about unsafe network settings and faulty certificates.
 func (srv *Server) warnOfExposure() {
 	if a := srv.listeners.address(); a.IsValid() && !a.Addr().IsLoopback() && srv.listeners.cert == nil {
 		srv.log.Warn("the API uses plain HTTP on a non-loopback address, so keys are sent unencrypted: set --tls-cert and --tls-key, or put a TLS proxy in front", "address", a.String())
 	}
 	if srv.listeners.cert != nil && time.Now().After(srv.listeners.cert.notAfter()) {
 		srv.log.Warn("the TLS certificate has expired and clients will reject it: renew --tls-cert", "not_after", srv.listeners.cert.notAfter())
+	}
+	if srv.cfg.caWarning != "" {
+		srv.log.Warn(srv.cfg.caWarning)
 	}
 	for _, prefix := range srv.cfg.egressAllow {
 		if prefix.Bits() == 0 {

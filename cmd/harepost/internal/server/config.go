@@ -44,6 +44,7 @@ type Config struct {
 
 	egressAllow []netip.Prefix
 	rootCAs     *x509.CertPool   // nil: the system's CAs
+	caWarning   string           // about damaged certificates among them
 	egressProxy *transport.Proxy // nil: connections are made directly
 	certificate *certificate     // nil: plain HTTP
 	keyring     *seal.Keyring    // nil: nothing is encrypted on disk
@@ -95,7 +96,10 @@ func (c *Cmd) load(logs io.Writer) (cfg Config, mistakes []error) {
 		func() (err error) { cfg.backups, err = c.backupOptions(); return err },
 		c.checkCluster,
 		func() (err error) { cfg.joinToken, err = c.joinToken(); return err },
-		func() (err error) { cfg.rootCAs, err = flagvalue.ReadCAs("--egress-ca", c.EgressCA); return err },
+		func() (err error) {
+			cfg.rootCAs, cfg.caWarning, err = flagvalue.ReadCAs("--egress-ca", c.EgressCA)
+			return err
+		},
 		cfg.openKeyring,
 		cfg.openCertificate,
 	}

@@ -75,7 +75,10 @@ func (r *reloader) reload(ctx context.Context) {
 }
 
 func (r *reloader) loadEgressCA() error {
-	pool, err := flagvalue.ReadCAs("--egress-ca", r.cfg.EgressCA)
+	pool, warning, err := flagvalue.ReadCAs("--egress-ca", r.cfg.EgressCA)
+	if warning != "" {
+		r.log.Warn(warning)
+	}
 	if err == nil && !pool.Equal(r.roots) { // new roots cost every receiver a full handshake
 		r.roots = pool
 		r.transport.SetRootCAs(pool)
