@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/harepost/harepost/internal/wake"
+	"github.com/harepost/harepost/raftstore/internal/logstore"
 )
 
 // Snapshot takes a snapshot, which allows the log to be truncated, and returns its index.
@@ -15,7 +16,14 @@ func (n *Node) Snapshot() (index uint64, err error) {
 	// raft applies nothing while fsm.Snapshot settles, so most of that work is done first. An error recurs there.
 	_, _ = n.opts.Machine.Settle()
 	n.fitTrailing()
-	if err := n.raft.Snapshot().Error(); err != nil && !errors.Is(err, raft.ErrNothingNewToSnapshot) {
+	taken := make(chan error, 1)
+	go func() { taken <- n.raft.Snapshot().Error() }() // it ends with raft at the latest
+	select {
+	case err = <-taken:
+	case <-logstore.Failed(n.store): // it blocks raft until Close, which the engine calls only after its scrub
+		err = n.store.Err()
+	}
+	if err != nil && !errors.Is(err, raft.ErrNothingNewToSnapshot) {
 		return 0, fmt.Errorf("raftstore: snapshot: %w", err)
 	}
 	newest, _, _ := n.snapshots.Newest()

@@ -54,7 +54,7 @@ func openMembersOf(t *testing.T, ids []string, with func(*member)) (ms []*member
 		}
 		synctest.Wait()
 		for _, m := range ms {
-			if err := m.eng.Close(); err != nil {
+			if err := m.eng.Close(); err != nil && !m.mayFail {
 				t.Error(err)
 			}
 		}

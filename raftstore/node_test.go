@@ -31,6 +31,8 @@ type member struct {
 
 	between func(*raft.InmemTransport) raft.Transport // optional; wraps the transport
 	egress  fakeEgress
+
+	mayFail bool // the test makes its log fail
 }
 
 // A fakeEgress allows every destination, and makes attempts without a network.
@@ -75,7 +77,11 @@ func openMember(t *testing.T, m *member, boot []raft.Server, logBytes int64) {
 	var err error
 	m.eng, err = engine.Open("data", engine.Options{FS: m.fs, Transport: m.egress, DevLoopback: true, Logger: logger, Replica: replica, LogBytes: logBytes,
 		LogSegmentBytes: 256 << 10, State: state.Options{CacheBytes: 1 << 20, MemTableBytes: 256 << 10},
-		Failed: func(err error) { t.Errorf("%s failed: %v", m.id, err) }})
+		Failed: func(err error) {
+			if !m.mayFail {
+				t.Errorf("%s failed: %v", m.id, err)
+			}
+		}})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -3,13 +3,17 @@ package raftstore
 import (
 	"bytes"
 	"errors"
+	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 	"github.com/hashicorp/raft"
 
 	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/raftstore/internal/logstore"
 	"github.com/harepost/harepost/raftstore/internal/rafttest"
 	"github.com/harepost/harepost/test/marker"
 )
@@ -139,4 +143,37 @@ func TestSkipCompactedTrustsOnlyEntriesOfSnapshot(t *testing.T) {
 	n.store.Start()
 	must(t, n.store.Replace(10, 1))
 	check(request{11, 12, 13, 20}, request{11, 12, 13, 20})
+}
+
+// The engine waits for a running scrub before it closes the log, which unblocks a failed store.
+func TestSnapshotReturnsWhenTheLogHasFailed(t *testing.T) {
+	inScene(t, func(t *testing.T, s *scene) {
+		for range 2 * minTrailing { // so that the snapshot deletes entries
+			s.mustSend(s.a)
+		}
+		time.Sleep(time.Second)
+		s.b.mayFail, s.b.node.opts.LogBytes = true, 1
+		failStore := sync.OnceFunc(func() {
+			go func() { _ = s.b.node.store.StoreLog(&raft.Log{Index: 1}) }() // with a wrong index
+			<-logstore.Failed(s.b.node.store)
+		})
+		hookDisk(s.b, func(op errorfs.Op) {
+			if strings.Contains(op.Path, snapshotDir) {
+				failStore()
+			}
+		})
+		returned := make(chan error, 1)
+		go func() {
+			_, err := s.b.node.Snapshot()
+			returned <- err
+		}()
+		select {
+		case err := <-returned:
+			if err == nil || s.b.node.store.Err() == nil {
+				t.Errorf("the snapshot: %v; the store: %v", err, s.b.node.store.Err())
+			}
+		case <-time.After(time.Minute):
+			t.Error("the snapshot still waits for the failed store")
+		}
+	})
 }
