@@ -146,9 +146,9 @@ func newHookedDisk(mem *vfs.MemFS) *hookedDisk {
 func hookDisk(m *member, before func(errorfs.Op)) { m.fs.(*hookedDisk).before.Store(&before) }
 
 // isSegment reports whether op concerns the entries. An open file keeps its first name here, and a
-// segment is created as a spare.
+// segment is created as a spare, or by a recovery as tail.tmp.
 func isSegment(op errorfs.Op) bool {
-	return strings.HasSuffix(op.Path, ".wal") || strings.HasSuffix(op.Path, ".spare")
+	return strings.HasSuffix(op.Path, ".wal") || strings.HasSuffix(op.Path, ".spare") || strings.HasSuffix(op.Path, "tail.tmp")
 }
 
 // holdLog blocks the writes of a node's entries, but not those of its term and vote.
@@ -171,13 +171,17 @@ type scene struct {
 	account engine.AccountID
 }
 
-func inScene(t *testing.T, test func(t *testing.T, s *scene)) {
+func inScene(t *testing.T, test func(t *testing.T, s *scene)) { inSceneWith(t, func(*member) {}, test) }
+
+// inSceneWith is inScene, and calls change with each member before it starts.
+func inSceneWith(t *testing.T, change func(*member), test func(t *testing.T, s *scene)) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &scene{t: t, scriptedNet: &scriptedNet{ends: map[string]*scriptedEnd{}}}
 		s.open(func(m *member) {
 			end := &scriptedEnd{InmemTransport: m.trans, net: s.scriptedNet, id: m.id}
 			s.ends[m.id] = end
 			m.between = func(*raft.InmemTransport) raft.Transport { return end }
+			change(m)
 		})
 		test(t, s)
 	})

@@ -33,7 +33,7 @@ type strike struct {
 	effects *atomic.Int64 // of this kind of fault
 }
 
-var faults = []fault{
+var faults = append([]fault{
 	{"cut one node off", "messages dropped", 4, 8 * time.Second, strike.isolate},
 	{"cut one direction", "messages dropped", 4, 8 * time.Second, strike.cutOne},
 	{"cut the leader off", "messages dropped", 3, 5 * time.Second, strike.isolateLeader},
@@ -58,7 +58,7 @@ var faults = []fault{
 	{"usurper", "restarts beside a candidate", 2, 3 * time.Second, strike.usurper},
 	{"crash while a snapshot is sent", "streams cut", 2, time.Second, strike.crashInstall},
 	{"damaged snapshot", "streams damaged", 1, 0, strike.damageSnapshot},
-}
+}, unsyncedFaults...)
 
 // A tally counts how often each fault was injected, and what it has really done.
 type tally map[string]*faultCounts

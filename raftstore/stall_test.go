@@ -2,6 +2,7 @@ package raftstore
 
 import (
 	"errors"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -103,6 +104,29 @@ func TestALeaderWhoseDiskHangsIsReplaced(t *testing.T) {
 			time.Sleep(5 * time.Millisecond)
 		}
 	})
+}
+
+// With a single send, raft's main goroutine is not blocked by the disk. It must not help a follower
+// to an early election, which the other follower would refuse, and it could not vote in.
+func TestLeaderWhoseDiskHangsIsReplacedInOneElection(t *testing.T) {
+	for _, sends := range slices.Repeat([]int{1, 3}, 5) {
+		inSceneWith(t, func(m *member) { m.replica = nil }, func(t *testing.T, s *scene) { // with the default cache
+			term, timeout := s.a.node.raft.CurrentTerm(), s.a.node.cfg.ElectionTimeout
+			var senders sync.WaitGroup
+			defer senders.Wait()
+			defer holdLog(s.a)()
+			began := time.Now()
+			for range sends {
+				senders.Go(func() { _, _ = s.send(s.a) })
+				time.Sleep(time.Millisecond)
+			}
+			within(time.Minute, func() bool { return s.b.node.Leads() || s.c.node.Leads() })
+			limit := s.a.node.cfg.DiskPatience + timeout/4 + timeout*3/2 // the disk is checked four times in a timeout
+			if took, terms := time.Since(began), s.b.node.raft.CurrentTerm()-term; took > limit || terms != 1 {
+				t.Errorf("with %d sends, the failover took %v and %d terms", sends, took, terms)
+			}
+		})
+	}
 }
 
 // withheld is a transport whose TimeoutNow blocks until the test lets it fail.

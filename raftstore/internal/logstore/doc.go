@@ -12,6 +12,8 @@
 //	s.Installed(index, term)         // before each restore of a received snapshot
 //	err = s.Close()                  // after raft's shutdown, or to unblock it after a failure
 //
+// A leader may split StoreLogs into [BeginWrite] and [AwaitSync], and replicate in between.
+//
 // raft.Config.TrailingLogs must not be 0; see [Store.DeleteRange]. A Store owns the two goroutines
 // of its log.
 //
