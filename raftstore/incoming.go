@@ -72,12 +72,12 @@ var errNoVote = errors.New("raftstore: vote refused: this node has just started,
 // TestRaftStillObeysTheTimeoutNowOfAFormerLeader fails when this is obsolete.
 var errNotFromLeader = errors.New("raftstore: transfer refused: the target does not follow this leader; try again")
 
-// errUnsynced refuses a pre-vote on a former leader whose disk hangs. It could not save the real vote,
+// errUnsynced refuses a pre-vote while a write of this node hangs. It could not save the real vote,
 // so its pre-vote would start an election that fails, and delay the one that succeeds.
 var errUnsynced = errors.New("raftstore: pre-vote refused: this node still waits for its disk")
 
 func (t *trackingTransport) checkRequest(rpc *raft.RPC) error {
-	if _, isPreVote := rpc.Command.(*raft.RequestPreVoteRequest); isPreVote && t.store != nil && t.store.Storing() > 0 {
+	if _, isPreVote := rpc.Command.(*raft.RequestPreVoteRequest); isPreVote && t.store != nil && t.store.Storing() > t.lease {
 		return errUnsynced
 	}
 	switch req := rpc.Command.(type) {

@@ -69,11 +69,10 @@ func (n *Node) runLeadership() {
 func (n *Node) reconcileLeadership() {
 	term := n.raft.CurrentTerm()
 	switch leaderTerm := n.leaderTerm.Load(); {
-	case leaderTerm != 0 && n.stall.silent(leaderTerm):
+	case leaderTerm != 0 && (n.stall.silent(leaderTerm) || !n.leadsCurrentTerm()):
+		// While raft waits for the disk, it neither reports this on LeaderCh nor resolves the flights.
 		n.stepDown()
 		n.batcher.abandon()
-	case leaderTerm != 0 && !n.leadsCurrentTerm():
-		n.stepDown() // LeaderCh has not reported this yet
 	case leaderTerm == 0 && n.raft.State() == raft.Leader && !n.stall.silent(term):
 		// becomeLeader failed because raft still had a transfer from an earlier term in progress.
 		n.becomeLeader()

@@ -10,18 +10,18 @@ import (
 
 // A stall silences a leader whose disk hangs without an error.
 //
-// raft's main goroutine blocks on the disk and cannot step down, while other goroutines keep
-// sending heartbeats. The followers would never replace the leader. So it sends nothing more in
-// that term: the followers elect a successor, and it steps down when the disk recovers.
+// raft's heartbeats need no disk, so the followers would never replace that leader. They even continue
+// when raft has seen a newer term, for as long as it waits to save that. So the node sends nothing more
+// in its term: the followers elect a successor, which it follows when the disk recovers.
 //
 // The cluster must survive the failure of one node's disk. TestRaftStillKeepsALeaderWhoseDiskHangs
 // fails when this is obsolete.
 type stall struct {
-	term atomic.Uint64 // the silenced term, or 0
+	term atomic.Uint64 // the newest silenced term, or 0; only watchDisk changes it
 }
 
-func (s *stall) begin(term uint64)       { s.term.Store(term) }
-func (s *stall) silent(term uint64) bool { return term != 0 && s.term.Load() == term }
+func (s *stall) begin(term uint64)       { s.term.Store(max(term, s.term.Load())) }
+func (s *stall) silent(term uint64) bool { return term != 0 && term <= s.term.Load() }
 func (s *stall) checkSend(term uint64) (err error) {
 	if s.silent(term) {
 		err = errStalled
@@ -32,13 +32,17 @@ func (s *stall) checkSend(term uint64) (err error) {
 // errStalled is returned for messages that a stalled leader suppresses.
 var errStalled = errors.New("raftstore: the leader's disk is stalled")
 
-// watchDisk silences the leader when its disk hangs, unless it is the only voter.
+// watchDisk silences the leader when its disk hangs, unless it is the only voter. It also silences
+// the terms of a follower, whose former heartbeats may still run.
 func (n *Node) watchDisk() {
 	tick := time.Tick(n.cfg.ElectionTimeout / 4)
 	for {
 		select {
 		case <-tick:
 			storing, term := n.store.Storing(), n.raft.CurrentTerm()
+			if n.raft.State() == raft.Follower { // read after the term, so the node can never lead that again
+				n.stall.begin(term)
+			}
 			if storing < n.cfg.DiskPatience || n.raft.State() != raft.Leader || n.stall.silent(term) || n.voters() < 2 {
 				continue
 			}
@@ -50,8 +54,8 @@ func (n *Node) watchDisk() {
 	}
 }
 
-// isStalled reports whether raft still leads a term in which this node is silent. Until the disk
-// recovers, raft's main goroutine handles no heartbeat, and so does not learn of its successor.
+// isStalled reports whether raft still leads a term in which this node is silent. If raft's main
+// goroutine waits for the disk, that lasts until the disk recovers.
 func (n *Node) isStalled() bool {
 	return n.raft.State() == raft.Leader && n.stall.silent(n.raft.CurrentTerm())
 }

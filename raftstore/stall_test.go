@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -106,27 +107,54 @@ func TestALeaderWhoseDiskHangsIsReplaced(t *testing.T) {
 	})
 }
 
-// With a single send, raft's main goroutine is not blocked by the disk. It must not help a follower
-// to an early election, which the other follower would refuse, and it could not vote in.
+// inHangingScene hangs the log of the leader a during a send, and reports whether that has returned.
+func inHangingScene(t *testing.T, test func(t *testing.T, s *scene, hasReturned func() bool)) {
+	withDefaultCache := func(m *member) { m.replica = nil }
+	inSceneWith(t, withDefaultCache, func(t *testing.T, s *scene) {
+		var sender sync.WaitGroup
+		var returned atomic.Bool
+		defer sender.Wait()
+		defer holdLog(s.a)()
+		sender.Go(func() {
+			_, _ = s.send(s.a)
+			returned.Store(true)
+		})
+		time.Sleep(time.Millisecond)
+		test(t, s, returned.Load)
+	})
+}
+
+func (s *scene) hasSuccessor() bool { return s.b.node.Leads() || s.c.node.Leads() }
+
+// After one write, raft's main goroutine is free to grant a pre-vote. A second write blocks it.
 func TestLeaderWhoseDiskHangsIsReplacedInOneElection(t *testing.T) {
-	for _, sends := range slices.Repeat([]int{1, 3}, 5) {
-		inSceneWith(t, func(m *member) { m.replica = nil }, func(t *testing.T, s *scene) { // with the default cache
-			term, timeout := s.a.node.raft.CurrentTerm(), s.a.node.cfg.ElectionTimeout
-			var senders sync.WaitGroup
-			defer senders.Wait()
-			defer holdLog(s.a)()
-			began := time.Now()
-			for range sends {
-				senders.Go(func() { _, _ = s.send(s.a) })
-				time.Sleep(time.Millisecond)
+	for _, isBlocked := range slices.Repeat([]bool{false, true}, 5) {
+		inHangingScene(t, func(t *testing.T, s *scene, hasReturned func() bool) {
+			began, term, timeout := time.Now(), s.a.node.raft.CurrentTerm(), s.a.node.cfg.ElectionTimeout
+			if isBlocked {
+				s.a.node.raft.Barrier(0)
 			}
-			within(time.Minute, func() bool { return s.b.node.Leads() || s.c.node.Leads() })
+			within(time.Minute, s.hasSuccessor)
 			limit := s.a.node.cfg.DiskPatience + timeout/4 + timeout*3/2 // the disk is checked four times in a timeout
-			if took, terms := time.Since(began), s.b.node.raft.CurrentTerm()-term; took > limit || terms != 1 {
-				t.Errorf("with %d sends, the failover took %v and %d terms", sends, took, terms)
+			if took, terms := time.Since(began), s.b.node.raft.CurrentTerm()-term; took > limit || terms != 1 || !hasReturned() {
+				t.Errorf("blocked: %t: the failover took %v and %d terms; the send has returned: %t", isBlocked, took, terms, hasReturned())
 			}
 		})
 	}
+}
+
+// The late TimeoutNow of a transfer makes b campaign, and c misses that. So only the silence of a can
+// free c to vote.
+func TestLeaderThatHangsInSavingANewTermIsReplaced(t *testing.T) {
+	inHangingScene(t, func(t *testing.T, s *scene, hasReturned func() bool) {
+		var dropped atomic.Bool
+		s.play(func(m message) error { return dropIf(m.isVote() && m.to == s.c.id && !dropped.Swap(true)) })
+		from := raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(s.a.id), Addr: []byte(s.a.id)}
+		must(t, s.a.trans.TimeoutNow(raft.ServerID(s.b.id), raft.ServerAddress(s.b.id), &raft.TimeoutNowRequest{RPCHeader: from}, new(raft.TimeoutNowResponse)))
+		if !within(s.a.node.cfg.DiskPatience, s.hasSuccessor) || !hasReturned() || !dropped.Load() {
+			t.Errorf("a successor leads: %t; the send has returned: %t; a vote was lost: %t", s.hasSuccessor(), hasReturned(), dropped.Load())
+		}
+	})
 }
 
 // withheld is a transport whose TimeoutNow blocks until the test lets it fail.

@@ -67,8 +67,8 @@ func BeginWrite(s *Store, logs []*raft.Log) error {
 	return nil
 }
 
-// AwaitSync waits until the entries up to index that BeginWrite has taken are durable. It returns an
-// error if the store fails or closes first, or cancel is closed. Like Failed, it is not a method.
+// AwaitSync waits until the entries up to index that BeginWrite has taken are durable. It returns the
+// store's failure, or ErrClosed if the store or cancel is closed first. Like Failed, it is not a method.
 func AwaitSync(s *Store, index uint64, cancel <-chan struct{}) error {
 	s.mu.Lock()
 	w := s.unsynced
