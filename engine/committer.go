@@ -141,6 +141,9 @@ func (b *commit) fill(batch []Committed) {
 		if ok {
 			entry.Young = k.Delivery()
 		}
+		if attempt, ok := k.(interface{ StoredBody() []byte }); ok {
+			entry.Body = attempt.StoredBody()
+		}
 		b.entries, b.cookies = append(b.entries, entry), append(b.cookies, k)
 	}
 }

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"net/http"
@@ -248,4 +249,57 @@ func TestPathsWithIDsAreCountedWholeAfterARestart(t *testing.T) {
 		c.check(err)
 		must.Equal(c.t, "the last URL", fmt.Sprint(last[0].Pending, " ", last[0].WaitingFor), "1 paused")
 	})
+}
+
+// A member's queue shows the cookies of the attempts. The follower has none, and must store the same.
+func TestAttemptHandsItsStoredBodyToTheApplier(t *testing.T) {
+	t.Parallel()
+	const sends = 20
+	target, log, keys := receiver(t, func(http.ResponseWriter, *http.Request) {}), newSharedLog(1), newKeyring(t, newKeyLine(t, "k1"))
+	leader, follower := log.member(), log.member()
+	var engines []*Engine
+	for _, m := range []*member{leader, follower} {
+		o := testOptions(t, vfs.NewMem())
+		o.Replica, o.Keyring = m, keys
+		engines = append(engines, openEngine(t, o))
+	}
+	leader.lead(t)
+	e := engines[0]
+	a := newAccount(t, e)
+	must.NoError(t, e.Quiesce(t.Context()))
+	bodies := map[DeliveryID]string{}
+	for range sends {
+		body := ""
+		for len(body) < 4000 {
+			body += rand.Text()
+		}
+		r, err := e.Send(t.Context(), a, sendTo(target, body))
+		must.NoError(t, err)
+		bodies[r.ID] = body
+	}
+	_, err := leader.machine.Settle()
+	must.NoError(t, err)
+
+	leader.setHold(true)
+	e.Resume()
+	awaitCondition(t, "each record has its body", func() bool {
+		log.mu.Lock()
+		defer log.mu.Unlock()
+		brought := 0
+		for _, p := range leader.queue {
+			if attempt, ok := p.Cookie.(interface{ StoredBody() []byte }); ok && len(attempt.StoredBody()) > 0 {
+				brought++
+			}
+		}
+		return brought == sends
+	})
+	leader.setHold(false)
+	for id, body := range bodies {
+		for _, node := range engines {
+			awaitCondition(t, "the delivered body is stored", func() bool {
+				d, err := node.Delivery(t.Context(), a, id, ReadOptions{Payload: true})
+				return err == nil && d.Status == StatusDelivered && string(d.Body) == body
+			})
+		}
+	}
 }

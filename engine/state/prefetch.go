@@ -15,7 +15,7 @@ const minPrefetchedRows = 8
 //
 // It ignores errors: Write reads any row that is missing here, and then reports the error with the
 // entry's index.
-func (ap *applier) prefetchRows() {
+func (ap *applier) prefetchRows(entries []Entry) {
 	if onDisk := ap.pending.Load() - int64(ap.inMemory.len()); onDisk < minPrefetchedRows {
 		return
 	}
@@ -28,7 +28,7 @@ func (ap *applier) prefetchRows() {
 	}
 	if len(wanted) >= minPrefetchedRows {
 		ap.prefetched, _ = ap.db.GetAll(wanted)
-		ap.prefetchBodies()
+		ap.prefetchBodies(entries)
 	}
 }
 
@@ -36,12 +36,17 @@ func (ap *applier) prefetchRows() {
 const maxPrefetchedBodyBytes = 8 << 20
 
 // prefetchBodies adds the separately stored bodies of the prefetched rows, if their attempts move them.
-func (ap *applier) prefetchBodies() {
+// It reads only those that the entries do not bring.
+func (ap *applier) prefetchBodies(entries []Entry) {
 	var wanted [][]byte
 	var rec delivery.Record
 	space := maxPrefetchedBodyBytes
-	for i := range ap.attempts {
-		c := &ap.attempts[i]
+	for i := range entries {
+		e := &entries[i]
+		if !e.isAttempt() {
+			continue
+		}
+		c := &ap.attempts[e.attemptAt]
 		p := placeBefore(c.Account, c.ID, c.Number)
 		ap.key = p.AppendRow(ap.key[:0])
 		row, ok := ap.prefetched[string(ap.key)]
@@ -49,7 +54,11 @@ func (ap *applier) prefetchBodies() {
 			continue
 		}
 		w, err := delivery.DecodeRow(row)
-		if err == nil && !w.HasBody && w.DecodeRecord(&rec) == nil && rec.StoredBodyBytes() <= space {
+		switch {
+		case err != nil || w.HasBody || w.DecodeRecord(&rec) != nil:
+		case len(e.Body) > 0 && delivery.BodyCRC(e.Body) == rec.BodyCRC:
+			ap.prefetched[string(p.AppendBody(nil))] = e.Body
+		case rec.StoredBodyBytes() <= space:
 			space -= rec.StoredBodyBytes()
 			wanted = append(wanted, p.AppendBody(nil))
 		}

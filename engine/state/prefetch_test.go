@@ -29,7 +29,7 @@ func TestBodiesThatMoveArePrefetchedWithinABound(t *testing.T) {
 		must.NoError(t, err)
 		ap.attempts, err = appendAttempts(nil, batch)
 		must.NoError(t, err)
-		ap.prefetchRows()
+		ap.prefetchRows(batch)
 		if bodies := len(ap.prefetched) - deliveries; bodies != c.wantBodies {
 			t.Errorf("%+v: %d bodies are prefetched", c, bodies)
 		}
@@ -37,4 +37,34 @@ func TestBodiesThatMoveArePrefetchedWithinABound(t *testing.T) {
 		f.apply(t, attempts(accepts, 1, c.status))
 		mustBeConsistent(t, f.state) // each body has its checksum
 	}
+}
+
+func TestEntryThatBringsItsBodySparesTheRead(t *testing.T) {
+	f := newTraffic(t)
+	f.bodyBytes = 2000
+	accepts := f.accepts(t, 3*minPrefetchedRows, true)
+	f.apply(t, accepts)
+	entries, wrong := attempts(accepts, 1, delivery.Delivered), make([]byte, f.bodyBytes)
+	for i := range entries {
+		_, body, err := f.state.FindPending(1, accepts[i].Young.ID, 1)
+		must.NoError(t, err)
+		entries[i].Body = [][]byte{body, wrong, nil}[i%3]
+	}
+
+	ap := &f.state.applier
+	batch, err := parseBatch(entries)
+	must.NoError(t, err)
+	ap.attempts, err = appendAttempts(nil, batch)
+	must.NoError(t, err)
+	ap.prefetchRows(batch)
+	for i, e := range entries {
+		place := placeBefore(1, accepts[i].Young.ID, 1)
+		body := ap.prefetched[string(place.AppendBody(nil))]
+		if isBrought := len(e.Body) > 0 && &body[0] == &e.Body[0]; isBrought != (i%3 == 0) {
+			t.Errorf("entry %d: its own body is used: %t", i, isBrought)
+		}
+	}
+
+	f.apply(t, entries)
+	mustBeConsistent(t, f.state) // each body has its checksum
 }

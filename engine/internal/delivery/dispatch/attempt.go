@@ -45,6 +45,8 @@ type attempter struct {
 	result  transport.Result
 	ended   scheduler.Ended // feedback for the scheduler
 
+	storedBody []byte // a small body as load has read it, before its decryption
+
 	shortPauses int  // of a message's earlier attempts; see takesShortPause
 	isPaused    bool // this attempt has ended in another
 
@@ -200,7 +202,7 @@ func (w *attempter) forget() {
 	rec, req := &w.record, &w.request
 	w.found, w.route, w.formula, w.result = state.Stored{}, route{}, "", transport.Result{}
 	w.refusal, w.script, w.token, w.warnings, w.span = nil, transformed{}, nil, nil, nil
-	w.shortPauses, w.isPaused = 0, false
+	w.storedBody, w.shortPauses, w.isPaused = nil, 0, false
 	w.received, w.original = nil, provider.Request{Headers: emptied(w.original.Headers)}
 	*rec = delivery.Record{
 		Headers: emptied(rec.Headers), Labels: emptied(rec.Labels),
@@ -297,6 +299,7 @@ func (w *attempter) load(a account.ID, id delivery.ID) error {
 		}
 	}
 	if err == nil && !w.isLarge() {
+		w.storedBody = body
 		w.request.Body, err = w.openBody(body)
 	}
 	return err

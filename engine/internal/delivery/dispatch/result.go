@@ -20,6 +20,7 @@ import (
 type attemptResult struct {
 	by      *Dispatcher // the dispatcher that made the attempt
 	cmd     []byte      // the command that records the attempt; the state does not retain it, but see reported
+	body    []byte // see StoredBody; maxUnrecorded and maxSmallBytes bound its memory
 	lane    scheduler.LaneKey
 	url     uint64 // Target.URLHash
 	id      delivery.ID
@@ -62,6 +63,8 @@ func (w *attempter) encode(lane scheduler.LaneKey, made *delivery.Attempt, statu
 	}
 	if status == delivery.Retrying {
 		c.NextDue = made.NextAttemptAt.UnixMilli()
+	} else if !w.found.Row.HasBody {
+		done.body = w.storedBody
 	}
 	if len(w.warnings) > 0 && !w.opts.Core.Space.IsShort() {
 		made.Warnings = w.warnings
@@ -161,6 +164,10 @@ var attemptResults = sync.Pool{New: func() any { return new(attemptResult) }}
 const maxPooledCommandBytes = 1 << 10
 
 func (a *attemptResult) Delivery() *state.InMemory { return nil }
+
+// StoredBody returns the body that the attempt has read from disk, or nil. The applier moves it to
+// the finished delivery, and need not read it again.
+func (a *attemptResult) StoredBody() []byte { return a.body }
 
 func (a *attemptResult) Applied(entry *state.Entry) {
 	if entry.Ignored {
