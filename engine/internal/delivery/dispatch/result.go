@@ -20,7 +20,7 @@ import (
 type attemptResult struct {
 	by      *Dispatcher // the dispatcher that made the attempt
 	cmd     []byte      // the command that records the attempt; the state does not retain it, but see reported
-	body    []byte // see StoredBody; maxUnrecorded and maxSmallBytes bound its memory
+	body    []byte      // see StoredBody; maxUnrecorded and maxSmallBytes bound its memory
 	lane    scheduler.LaneKey
 	url     uint64 // Target.URLHash
 	id      delivery.ID
