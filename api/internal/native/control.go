@@ -119,7 +119,7 @@ func explainJobLimit(err error) error {
 		return err
 	}
 	return &problem.Problem{
-		Status: fasthttp.StatusTooManyRequests, Message: err.Error(), RetryAfter: time.Second,
-		Detail: "nothing was started; retry when one has finished, or cancel or change a single delivery by its queue_id",
+		Status: fasthttp.StatusTooManyRequests, Message: "too many jobs", RetryAfter: time.Second,
+		Detail: err.Error() + ", so nothing was started; retry when one has finished, or cancel or change a single delivery by its queue_id",
 	}
 }

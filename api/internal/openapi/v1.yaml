@@ -358,7 +358,7 @@ components:
       x-status: 429
       description: The account runs its maximum of bulk operations, and none has finished within five seconds. Nothing was started.
       headers: {Retry-After: {$ref: Retry-After}}
-      content: {application/json: {schema: {$ref: Error}, example: {error: 'too many: 16 bulk operations of the account run already'}}}
+      content: {application/json: {schema: {$ref: Error}, example: {error: 'too many jobs'}}}
     HeadTooLarge:
       x-status: 431
       description: Request line and headers are too large.
