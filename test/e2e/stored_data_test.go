@@ -113,17 +113,11 @@ type storedResponse struct {
 	Response any
 }
 
-// readExpected decodes one member of a folder's expected.json.
+// readExpected decodes one member of a folder's expected.json.gz.
 func readExpected(t *testing.T, folder, name string, into any) {
 	t.Helper()
-	text, err := os.ReadFile(filepath.Join(folder, "expected.json"))
-	if err != nil {
-		t.Fatal(err)
-	}
 	var expected map[string]json.RawMessage
-	if err := json.Unmarshal(text, &expected); err != nil {
-		t.Fatal(err)
-	}
+	must.NoError(t, json.NewDecoder(cmdtest.Gunzip(t, filepath.Join(folder, "expected.json.gz"))).Decode(&expected))
 	if err := json.Unmarshal(expected[name], into); err != nil {
 		t.Fatalf("%s in %s: %v", name, folder, err)
 	}

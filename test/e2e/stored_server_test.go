@@ -17,7 +17,7 @@ import (
 )
 
 // A storedServer is a server on one data directory of release 0.2.0 or later, with the contents
-// that expected.json describes for all of these.
+// that expected.json.gz describes for all of these.
 type storedServer struct {
 	t      *testing.T
 	w      *world
@@ -44,7 +44,7 @@ type storedRequest struct {
 	Timeless bool // see storedFanOut
 }
 
-// newStoredServer returns the part of the expectations that is not in expected.json.
+// newStoredServer returns the part of the expectations that is not in expected.json.gz.
 func newStoredServer(t *testing.T, name string) storedServer {
 	return storedServer{t: t, now: time.Now(), killed: name == "killed"}
 }

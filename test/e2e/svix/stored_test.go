@@ -2,7 +2,6 @@ package svix
 
 import (
 	"encoding/json"
-	"os"
 	"path/filepath"
 	"testing"
 
@@ -15,9 +14,7 @@ func TestDataOfFirstReleaseAcceptsApplications(t *testing.T) {
 	t.Parallel()
 	const format1 = "../testdata/format-1/"
 	var expected map[string]json.RawMessage
-	text, err := os.ReadFile(format1 + "expected.json")
-	must.NoError(t, err)
-	must.NoError(t, json.Unmarshal(text, &expected))
+	must.NoError(t, json.NewDecoder(cmdtest.Gunzip(t, format1+"expected.json.gz")).Decode(&expected))
 	for _, name := range []string{"clean", "killed", "encrypted"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
