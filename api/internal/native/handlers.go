@@ -1,6 +1,6 @@
 // Package native is the dialect of /v1, Harepost's own API.
 //
-// dialect.go has its routes. A handler parses its request, calls the engine and writes the JSON
+// routes.go has its routes. A handler parses its request, calls the engine and writes the JSON
 // response, or returns an error. Package api tests the handlers over HTTP.
 package native
 

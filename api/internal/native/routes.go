@@ -1,12 +1,23 @@
 package native
 
 import (
+	"slices"
+
 	"github.com/harepost/harepost/api/internal/source"
 	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/internal/audit"
 )
 
+// routes returns all routes of /v1.
 func (h *Handlers) routes() []web.Route {
+	return slices.Concat(
+		h.sendRoutes(), h.deliveryRoutes(), h.deadLetterRoutes(), h.jobRoutes(), h.scheduleRoutes(),
+		h.domainRoutes(), h.destinationRoutes(), h.queueRoutes(), h.keyAndSecretRoutes(), h.credentialRoutes(),
+		h.overviewRoutes(), h.accountRoutes(), h.sourceRoutes(), h.operatorTokenRoutes(), h.sessionRoutes(),
+	)
+}
+
+func (h *Handlers) sendRoutes() []web.Route {
 	return []web.Route{
 		{Method: "POST", Path: sendPath, Access: Account, Scope: web.Send, Handle: h.send, Doc: web.Doc{
 			ID: "send", Tag: "Deliveries", Summary: "Queue a request for delivery",
@@ -37,6 +48,11 @@ func (h *Handlers) routes() []web.Route {
 			Description: "Later sends start from the server's default.",
 			Out:         web.Out(204, "", "The account has no policy of its own."),
 		}},
+	}
+}
+
+func (h *Handlers) deliveryRoutes() []web.Route {
+	return []web.Route{
 		{Method: "GET", Path: "/v1/deliveries", Access: Account, Scope: web.Read, Handle: h.ListDeliveries, Flags: AcrossAccounts, Doc: web.Doc{
 			ID: "listDeliveries", Tag: "Deliveries", Summary: "List deliveries, newest first",
 			Description: "Lists the account's retained deliveries that match all given filters. Unknown parameters are ignored and listed in `warnings`.",
@@ -88,6 +104,11 @@ func (h *Handlers) routes() []web.Route {
 			Out:         web.Out(202, "Delivery", "The delivery is retrying, with a fresh attempt budget. Attempt numbers continue from the last attempt."),
 			Responses:   []string{"Suspended", "Pending", "StorageFull"},
 		}},
+	}
+}
+
+func (h *Handlers) deadLetterRoutes() []web.Route {
+	return []web.Route{
 		{Method: "GET", Path: "/v1/dead-letters", Access: Account, Scope: web.Read, Handle: h.ListDeadLetters, Flags: AcrossAccounts, Doc: web.Doc{
 			ID: "listDeadLetters", Tag: "Dead letters and control", Summary: "List dead letters, newest first",
 			Description: "Lists deliveries with the status `dead_letter` or `rejected`. They are kept with their payloads until retention or a purge removes them.",
@@ -115,6 +136,11 @@ func (h *Handlers) routes() []web.Route {
 				"its deliveries on all pages, in a list or a bulk operation.",
 			Params: withFilters("Cursor", "FailureStatus"), Out: web.Out(200, "FailurePage", "A page of groups"),
 		}},
+	}
+}
+
+func (h *Handlers) jobRoutes() []web.Route {
+	return []web.Route{
 		{Method: "GET", Path: "/v1/replays", Access: Account, Scope: web.Read, Handle: h.ListReplays, Doc: web.Doc{
 			ID: "listReplays", Tag: "Dead letters and control", Summary: "List replays, newest first",
 			Description: "Lists only the jobs that replay dead letters.",
@@ -145,6 +171,11 @@ func (h *Handlers) routes() []web.Route {
 			Description: "No request body is required.",
 			OptionalIn:  "Nothing", Out: web.Out(200, "Job", "The job is stopped. Its earlier changes are not undone."), Responses: []string{"Finished"},
 		}},
+	}
+}
+
+func (h *Handlers) scheduleRoutes() []web.Route {
+	return []web.Route{
 		{Method: "GET", Path: schedulesPath, Access: Account, Scope: web.Read, Handle: h.listSchedules, Doc: web.Doc{
 			ID: "listSchedules", Tag: "Schedules", Summary: "List schedules",
 			Description: "Returns the account's schedules in the order of their ids. With key_id, a page can be short or empty although it is not the last.",
@@ -201,6 +232,11 @@ func (h *Handlers) routes() []web.Route {
 			Description: "Checks an expression and returns it in words, with its next times, and with warnings where they may not be the intended ones. It stores nothing.",
 			Params:      []string{"PreviewCron", "PreviewZone", "PreviewCount", "PreviewAfter"}, Out: web.Out(200, "SchedulePreview", "The next times"),
 		}},
+	}
+}
+
+func (h *Handlers) domainRoutes() []web.Route {
+	return []web.Route{
 		{Method: "GET", Path: "/v1/domains", Access: Account, Scope: web.Read, Handle: h.ListDomains, Doc: web.Doc{
 			ID: "listDomains", Tag: "Domains", Summary: "List destination domains",
 			Description: "Returns a single page. An account has at most 1,000 domains.",
@@ -228,6 +264,11 @@ func (h *Handlers) routes() []web.Route {
 			Description: "Pending deliveries to the domain are rejected at their next attempt.",
 			Out:         web.Out(204, "", "The domain was removed. Later attempts to it are rejected."),
 		}},
+	}
+}
+
+func (h *Handlers) destinationRoutes() []web.Route {
+	return []web.Route{
 		{Method: "GET", Path: "/v1/destinations", Access: Owner, Scope: web.Read, Handle: h.ListDestinations, Flags: AcrossAccounts, Doc: web.Doc{
 			ID: "listDestinations", Tag: "Destinations", Summary: "List destinations",
 			Description: "A destination is the account's traffic to one scheme, host and port, or with one flow key. It is listed while it has pending " +
@@ -258,6 +299,11 @@ func (h *Handlers) routes() []web.Route {
 			Description: "Attempts resume and ramp up gradually. No request body is required.",
 			Params:      []string{"DestinationPath"}, OptionalIn: "Nothing", Out: web.Out(200, "DestinationPage", "The updated destinations"),
 		}},
+	}
+}
+
+func (h *Handlers) queueRoutes() []web.Route {
+	return []web.Route{
 		{Method: "GET", Path: "/v1/queues", Access: Account, Scope: web.Read, Handle: h.listQueues, Doc: web.Doc{
 			ID: "listQueues", Tag: "Queues", Summary: "List queues",
 			Description: "Returns a single page. An account has at most 1,000 queues.",
@@ -295,6 +341,11 @@ func (h *Handlers) routes() []web.Route {
 			Description: "Its deliveries continue in their order. No request body is required.",
 			OptionalIn:  "Nothing", Out: web.Out(200, "Queue", "The queue"),
 		}},
+	}
+}
+
+func (h *Handlers) keyAndSecretRoutes() []web.Route {
+	return []web.Route{
 		{Method: "GET", Path: "/v1/keys", Access: Account, Scope: web.Full, Handle: h.ListKeys, Doc: web.Doc{
 			ID: "listKeys", Tag: "Keys and secrets", Summary: "List API keys",
 			Description: "Returns a single page. An account has at most 100 keys. Only the first characters of each key are shown.",
@@ -344,6 +395,11 @@ func (h *Handlers) routes() []web.Route {
 			Description: "Its secret is deleted. Endpoints keep theirs.",
 			Out:         web.Out(204, "", "The format was removed."),
 		}},
+	}
+}
+
+func (h *Handlers) credentialRoutes() []web.Route {
+	return []web.Route{
 		{Method: "GET", Path: "/v1/credentials", Access: Account, Scope: web.Read, Handle: h.listCredentials, Flags: web.LargeResponse, Doc: web.Doc{
 			ID: "listCredentials", Tag: "Credentials", Summary: "List credentials",
 			Description: "Secrets and private keys are left out.",
@@ -371,6 +427,11 @@ func (h *Handlers) routes() []web.Route {
 			Description: "Covers stored credentials and endpoints, and includes expired certificates. With the admin token and no account_id, it covers all accounts.",
 			Params:      []string{"WithinDays", "Limit"}, Out: web.Out(200, "ExpiringCertificates", "The certificates"),
 		}},
+	}
+}
+
+func (h *Handlers) overviewRoutes() []web.Route {
+	return []web.Route{
 		{Method: "GET", Path: "/v1/conditions", Access: Overview, Scope: web.Read, Handle: h.listConditions, Flags: web.LargeResponse, Doc: web.Doc{
 			ID: "listConditions", Tag: "Deliveries", Summary: "List what is wrong",
 			Description: "Returns the account's conditions, and those of the server that delay every account. The operator gets all, or with account_id the " +
@@ -409,6 +470,11 @@ func (h *Handlers) routes() []web.Route {
 			Description: "Needed only on a server that was upgraded from release 0.2.0, which cannot read the data afterwards. It does nothing if the trail has started.",
 			OptionalIn:  "Nothing", Out: web.Out(204, "", "The trail is recording."), Responses: []string{"UpgradeNodes"},
 		}},
+	}
+}
+
+func (h *Handlers) accountRoutes() []web.Route {
+	return []web.Route{
 		{Method: "GET", Path: "/v1/accounts", Access: Signup, Scope: web.Read, Handle: h.ListAccounts, Doc: web.Doc{
 			ID: "listAccounts", Tag: "Accounts", Summary: "List accounts",
 			Description: "Returns a page of accounts, sorted by account_id.",
@@ -435,6 +501,11 @@ func (h *Handlers) routes() []web.Route {
 			Description: "Also deletes the account's keys, domains and deliveries. This cannot be undone.",
 			Out:         web.Out(204, "", "The account's keys stop working immediately. Its data is deleted in the background."),
 		}},
+	}
+}
+
+func (h *Handlers) sourceRoutes() []web.Route {
+	return []web.Route{
 		{Method: "GET", Path: "/v1/sources", Access: Admin, Scope: web.Read, Handle: h.listSources, Doc: web.Doc{
 			ID: "listSources", Tag: "Sources", Summary: "List the sources",
 			Description: "Returns the outbox tables and streams of `--source` with their state, in a single page.",
@@ -456,6 +527,11 @@ func (h *Handlers) routes() []web.Route {
 			Description: "A request whose cause is not fixed is refused again.",
 			Out:         web.Out(200, "RefusedCount", "The number of offered requests"),
 		}},
+	}
+}
+
+func (h *Handlers) operatorTokenRoutes() []web.Route {
+	return []web.Route{
 		{Method: "GET", Path: "/v1/operator-tokens", Access: Admin, Scope: web.Full, Handle: h.ListOperatorTokens, Doc: web.Doc{
 			ID: "listOperatorTokens", Tag: "Operators", Summary: "List operator tokens",
 			Description: "Returns a single page. A server has at most 100.",
@@ -473,6 +549,11 @@ func (h *Handlers) routes() []web.Route {
 			Description: "A backup that is running continues.",
 			Out:         web.Out(204, "", "The token is revoked. Further requests with it return 401."),
 		}},
+	}
+}
+
+func (h *Handlers) sessionRoutes() []web.Route {
+	return []web.Route{
 		{Method: "GET", Path: sessionPath, Scope: web.NoScope, Handle: h.getSession, Around: h.guardSession, Doc: web.Doc{
 			ID: "getSession", Tag: "Sessions", Summary: "Get the caller's role, account and scope",
 			Description: "Works with the cookie, and with a bearer token of any scope even if the console is turned off.",
