@@ -5,8 +5,23 @@ import (
 	"slices"
 )
 
-// A Claim is what an attempt needs besides its slot. The disk queue has none of this, so the caller
-// makes the claim after Next, when it has read the delivery.
+// A Claim is what an attempt needs besides its slot: memory for its payload, and a slot of its
+// lane's group. A group is a set of lanes with one owner, such as the endpoints of an application.
+// The disk queue stores neither the payload size nor the group; only the delivery's record does. So
+// the caller reads the record after Next, and passes a Claim to Admit. A group may use half of each
+// limit on slots, and all payloads share Options.PayloadBytes; see the type payloadLedger. A group's
+// payloads can also be limited in bytes per second.
+//
+// If Admit refuses the claim, the caller calls Defer, and the item waits without a slot until its
+// claim fits. The caller also defers an item whose TLS handshake would wait too long for the CPU, and
+// an item whose attempt has failed in an outage of the server's proxy, resolver or sockets. In these
+// two cases the item's URL starts nothing until the scheduler lets it try again, which is called an
+// offer; see offers.go.
+//
+// Adding the payload size and the group to the disk queue would change the stored format. The cost of
+// claiming after Next is a second read of the row after a refused claim; a send with a small payload
+// makes no claim. The claim also carries the group's rate limit, so changing that limit writes only
+// one record, and startup reads no application.
 type Claim struct {
 	// Group names the owner of the attempt's lane, or is 0. All claims of a lane name the same.
 	Group uint64

@@ -2,6 +2,21 @@ package scheduler
 
 import "time"
 
+// An attempt's timeout does not predict its duration: under the /v2 API each attempt may take 15
+// minutes, and most take milliseconds. So attempts are classified by how long they have been running.
+// The caller marks an attempt with a long timeout by calling ExpectLong. If that attempt runs for
+// longer than [LongAfter], it frees its ordinary slot and takes one of Options.LongSlots. If its
+// account already has its full share of the long slots, Evicted returns the attempt, and the caller
+// ends it. Ordinary slots thus become free within LongAfter, whatever receivers do. A URL whose
+// attempts are mostly long, or that has many long attempts, is in a fourth band. That band starts
+// attempts directly in long slots, so none of them is evicted.
+//
+// A URL that expects long attempts is not throttled for responding slowly. An attempt that is still
+// running after three seconds counts as a success for the URL's pace. Only failures give the URL a
+// tail, and an attempt that outlasts LongAfter closes the URL's breaker. If the receiver refuses
+// requests while long attempts are running, only the URL's concurrency is limited; see the type
+// jobLimit.
+
 // LongAfter is the longest time for which an attempt of a URL that expects long attempts holds one
 // of Options.Slots. It then needs one of Options.LongSlots. See [Scheduler.ExpectLong].
 const LongAfter = 30 * time.Second

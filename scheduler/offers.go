@@ -5,7 +5,8 @@ import "container/list"
 // A URL that cannot get a new connection starts nothing until it gets an offer. Either too many
 // handshakes wait for the CPU, or there is an outage: the server's own proxy, resolver or sockets have
 // failed. The scheduler does not know when that ends. An offer that comes too early costs the caller
-// a read, and the item is deferred again.
+// a read, and the item is deferred again. Such offers also detect sends that have expired and URLs that
+// have changed, and cost a few reads a second during an outage.
 const (
 	// handshakeOffers is how many URLs get an offer each resumePause, besides one for each handshake
 	// that ends. Attempts that hang after their handshake would otherwise stop the offers.
