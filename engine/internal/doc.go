@@ -22,4 +22,7 @@
 // import the services. It reaches a service that is part of the released Go API through a small
 // facade type in engine/doors.go, and any other service through Engine.Private. The types that such a
 // private service accepts and returns are declared in the repository's top-level folder internal.
+//
+// Most tests of a service need a whole engine, so they are in package engine. Services that only
+// /api/v1 and /in reach are tested in cmd/harepost/internal/svixtest.
 package internal

@@ -8,7 +8,7 @@
 //
 // A provider might not retry a refused request. So whenever a node refuses a request to the URL of a
 // known inbox, it records the refusal in its own [Journal]. The package starts no long-running
-// goroutines.
+// goroutines. Most of its tests are in cmd/harepost/internal/svixtest/inbox*_test.go.
 package receive
 
 import (

@@ -1,6 +1,6 @@
 // Package source reads sends and messages from sources, which are PostgreSQL outbox tables and NATS
 // JetStream streams. It submits these requests in batches, with the same validation, limits and SSRF
-// protection as the HTTP API.
+// protection as the HTTP API. The tests with real PostgreSQL and NATS servers are in test/e2e/sources.
 //
 // # Exactly once
 //

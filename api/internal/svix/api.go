@@ -3,6 +3,9 @@
 // It authenticates a request, confines an application's token to its application, applies the
 // idempotency key and calls the handler. This package has the handlers for applications, event
 // types and tokens; sub-packages have the others. It starts no goroutines.
+//
+// Its tests, and those of its sub-packages, are in cmd/harepost/internal/svixtest, in
+// api/svix*_test.go, and with real processes in test/e2e/svix.
 package svix
 
 import (

@@ -5,7 +5,7 @@
 // If a customer makes a change that can affect where an endpoint's requests go, such as a new URL,
 // header or script, the endpoint is restricted to public addresses. An imported endpoint is restricted
 // too. The restriction lasts until the company that owns the account approves the URL with "trustUrl";
-// see restriction.go.
+// see restriction.go. Most of its tests are in cmd/harepost/internal/svixtest.
 package endpoints
 
 import (

@@ -2,7 +2,7 @@
 // It has the inbox routes under /api/v1, and the routes that are compatible with Svix Ingest.
 //
 // An inbox is an application, so its endpoints and messages are managed through the ordinary routes for
-// applications.
+// applications. Most of its tests are in cmd/harepost/internal/svixtest.
 package inboxes
 
 import (

@@ -1,5 +1,5 @@
 // Package messages handles the routes under /api/v1 that create, resend, read and poll messages
-// and their attempts.
+// and their attempts. Most of its tests are in cmd/harepost/internal/svixtest.
 package messages
 
 import (

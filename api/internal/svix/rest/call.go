@@ -3,6 +3,8 @@
 //
 // A handler reads its fields and parameters, and then checks Call.Err once. The readers return
 // zero values for bad input and record the error, so one response reports every invalid field.
+//
+// Its tests are in cmd/harepost/internal/svixtest.
 package rest
 
 import (

@@ -1,6 +1,6 @@
 // Package tasks handles the routes under /api/v1 that start, read and cancel background tasks. A task
 // is a job of the engine that either resends messages to one endpoint or expunges the messages of an
-// application.
+// application. Its tests are in cmd/harepost/internal/svixtest.
 package tasks
 
 import (

@@ -3,4 +3,6 @@
 //
 // The commands have the same structure as the commands in package commands: each receives a session
 // from package remote, and prints through package view. Most embed apiFlags.
+//
+// Its tests run the commands, in cmd/harepost and test/e2e.
 package svixcmd

@@ -12,4 +12,6 @@
 //
 // Whatever delays a delivery, a second scan reports it once it is late; late.go has the rule. That scan
 // reads the keys of the state, so it also finds deliveries that the scheduler has lost.
+//
+// Most of its tests are in package engine.
 package destinations

@@ -17,6 +17,8 @@
 //  6. Append the attempt's record to the log, with the send's callbacks. The applier then sets the
 //     delivery's status.
 //
+// Most of its tests are in package engine.
+//
 // # Endpoints
 //
 // The delivery of a message stores the id of its endpoint, and each attempt reads the endpoint again.

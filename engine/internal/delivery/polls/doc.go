@@ -18,4 +18,6 @@
 // poll uses no resources on the leader.
 //
 // The package starts no goroutines. Only the applier may call [Service.Wake].
+//
+// Its tests are in cmd/harepost/internal/svixtest/poll*_test.go.
 package polls

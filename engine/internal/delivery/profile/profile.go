@@ -5,7 +5,7 @@
 // A profile is derived from the stored record, so deliveries that earlier releases stored have a
 // profile too. A QStash message is a send with a flag. The flag selects the profile, here and in
 // package transport, and decides which sends count as duplicates. All other code treats a QStash
-// message as an ordinary send.
+// message as an ordinary send. Its tests are in package engine.
 package profile
 
 import (

@@ -1,5 +1,7 @@
 // Package transform turns a message into the request that its endpoint's script asks for. Attempts
 // and previews both use it, so a preview fails exactly when an attempt would.
+//
+// Its tests are in cmd/harepost/internal/svixtest.
 package transform
 
 import (

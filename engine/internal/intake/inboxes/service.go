@@ -3,6 +3,8 @@
 // An inbox is an application that has an inbox.Inbox. Package catalog therefore changes an inbox like
 // any other application, and a received request becomes an ordinary message. The API verifies a
 // request before it passes the request to this package. The package starts no goroutines.
+//
+// Its tests are in cmd/harepost/internal/svixtest/inbox*_test.go.
 package inboxes
 
 import (

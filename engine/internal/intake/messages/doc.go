@@ -16,4 +16,6 @@
 // log just before the command that causes it, so a crash cannot lose the webhook.
 //
 // The package starts no goroutines, and none of its code runs on the applier.
+//
+// Most of its tests are in engine/messages*_test.go.
 package messages

@@ -14,4 +14,6 @@
 // an endpoint as a candidate, and a task on the leader disables it.
 //
 // The methods of a [Service] call core.Read, so they must not be called inside another core.Read.
+//
+// Most of its tests are in package engine.
 package customers

@@ -3,4 +3,6 @@
 //
 // Reads use the state's in-memory directory of accounts. Changes are rare, so one lock serializes
 // them. A change holds the lock from reading the directory until its commit.
+//
+// Most of its tests are in package engine.
 package accounts

@@ -2,6 +2,8 @@
 //
 // The state decides which deliveries of a queue may start next, as it does for an ordering key. This
 // package only proposes commands and reads the queues' rows. It has no goroutine.
+//
+// Its tests are in engine/queue*_test.go.
 package queues
 
 import (

@@ -17,5 +17,5 @@
 // fast as the customer's budget allows. Each step reads a bounded part of an index of the history,
 // and commits its resends together with the job's cursor. Because customers can start such jobs, each
 // application has its own limit on the number of jobs, and its jobs pause between steps so that the
-// worker can serve other applications.
+// worker can serve other applications. Most of its tests are in package engine.
 package jobs

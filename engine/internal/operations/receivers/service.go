@@ -4,6 +4,8 @@
 //
 // The settings of a single endpoint are fields of the endpoint, which package catalog stores. Package
 // dispatch applies all these features to attempts. The package starts no goroutines.
+//
+// Its tests are in package api and in cmd/harepost/internal/svixtest.
 package receivers
 
 import (

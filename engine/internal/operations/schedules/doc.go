@@ -1,5 +1,7 @@
 // Package schedules stores schedules, and makes their runs at the times of their cron expressions.
 //
+// Most of its tests are in package engine.
+//
 // # Exactly once
 //
 // A run is one command: the acceptance of an ordinary delivery, with the updated schedule attached.

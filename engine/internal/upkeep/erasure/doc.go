@@ -9,5 +9,5 @@
 // extra compactions, and a snapshot transfer to any follower that is down while the scrub replaces
 // the log's files.
 //
-// The Scrubber runs as a task of the engine's runner.
+// The Scrubber runs as a task of the engine's runner. Its tests are in engine/scrub_test.go.
 package erasure

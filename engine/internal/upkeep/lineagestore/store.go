@@ -6,7 +6,7 @@
 // to the log, so it writes the new lineage to a file. That file overrides the record until the first
 // leader has committed the new lineage. Until that commit, an earlier release can still open the
 // data. The rest of the engine reads the current lineage from the core. The package starts no
-// goroutines.
+// goroutines. Its tests are in engine/lineage_test.go.
 package lineagestore
 
 import (

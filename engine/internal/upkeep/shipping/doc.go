@@ -13,5 +13,5 @@
 // the command; see blank.go. A batch that has a blanked command also has the command that erased the
 // content, so a restore cannot stop between the two.
 //
-// The package has no goroutines.
+// The package has no goroutines. Its tests are in engine/shipping_test.go.
 package shipping
