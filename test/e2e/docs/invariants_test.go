@@ -19,7 +19,10 @@ var (
 // A page cites tests as `folder: TestA, TestB`, and may repeat a cited name without its folder.
 func TestCitedTestsExist(t *testing.T) {
 	declared := map[string]map[string]bool{} // by folder
-	for _, file := range []string{"ARCHITECTURE.md", "CONTRIBUTING.md", "INVARIANTS.md", "docs/contributing/checks.md", "docs/contributing/recipes.md"} {
+	for _, file := range []string{
+		"ARCHITECTURE.md", "CONTRIBUTING.md", "INVARIANTS.md",
+		"docs/contributing/checks.md", "docs/contributing/invariants.md", "docs/contributing/recipes.md",
+	} {
 		text := readText(t, root+"/"+file)
 		cited := map[string]bool{}
 		for _, citation := range testCitation.FindAllStringSubmatch(text, -1) {
