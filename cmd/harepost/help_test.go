@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/alecthomas/kong"
+
 	"github.com/harepost/harepost/cmd/harepost/internal/cmdline"
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/test/must"
@@ -96,5 +98,29 @@ func TestServeHelpFindsOrRefusesAGroup(t *testing.T) {
 	status, _, stderr := runHere(t, "serve", "--help", "limit")
 	if status != exit.Usage || !strings.Contains(stderr, `no group of flags "limit"`) || !strings.Contains(stderr, "limits") {
 		t.Errorf("status %d, %s", status, stderr)
+	}
+}
+
+func TestClientHelpEndsWithTheConnectionFlags(t *testing.T) {
+	t.Parallel()
+	for _, command := range commandModel(t).Model.Leaves(true) {
+		if !slices.ContainsFunc(command.Flags, func(f *kong.Flag) bool { return f.Name == "admin-token-file" }) || command.Name == "serve" {
+			continue
+		}
+		var args []string
+		for n := command; n.Parent != nil; n = n.Parent {
+			args = slices.Insert(args, 0, n.Name)
+		}
+		if flags := flagsInHelp(t, append(args, "--help")...); flags[len(flags)-1] != "admin-token-file" {
+			t.Errorf("the help of %s has the flags %q", command.Path(), flags)
+		}
+	}
+}
+
+func TestSendHelpBeginsWithData(t *testing.T) {
+	t.Parallel()
+	_, help, _ := runHere(t, "send", "--help")
+	if before, _, _ := strings.Cut(help, "--data="); strings.Count(before, "\n") > 12 {
+		t.Errorf("--data is not near the top:\n%s", help)
 	}
 }

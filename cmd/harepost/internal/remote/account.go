@@ -16,12 +16,12 @@ import (
 // AccountFlags holds the flags of commands that act on an account: with its API key, or as the
 // operator.
 type AccountFlags struct {
-	Flags      `embed:""`
-	APIKey     string `name:"api-key" env:"HAREPOST_API_KEY" placeholder:"hp_live_..." help:"The account's API key. Prefer the environment variable: other users can see command lines."`
-	AccountID  string `name:"account-id" env:"HAREPOST_ACCOUNT_ID" names:"account" placeholder:"ACCOUNT" help:"Act on the account with this id or name, using the admin token instead of an API key."`
-	AdminToken string `name:"admin-token" env:"HAREPOST_ADMIN_TOKEN" placeholder:"TOKEN" help:"The server's admin token, for --account-id. Prefer the environment variable."`
+	Flags      `embed:"" group:"Connection and output"`
+	APIKey     string `name:"api-key" group:"Connection and output" env:"HAREPOST_API_KEY" placeholder:"hp_live_..." help:"The account's API key. Prefer the environment variable: other users can see command lines."`
+	AccountID  string `name:"account-id" group:"Connection and output" env:"HAREPOST_ACCOUNT_ID" names:"account" placeholder:"ACCOUNT" help:"Act on the account with this id or name, using the admin token instead of an API key."`
+	AdminToken string `name:"admin-token" group:"Connection and output" env:"HAREPOST_ADMIN_TOKEN" placeholder:"TOKEN" help:"The server's admin token, for --account-id. Prefer the environment variable."`
 
-	AdminTokenFile string `name:"admin-token-file" env:"HAREPOST_ADMIN_TOKEN_FILE" placeholder:"FILE" type:"path" help:"File that contains the admin token."`
+	AdminTokenFile string `name:"admin-token-file" group:"Connection and output" env:"HAREPOST_ADMIN_TOKEN_FILE" placeholder:"FILE" type:"path" help:"File that contains the admin token."`
 }
 
 // Operator returns the flags for a request with the admin token that names no account.

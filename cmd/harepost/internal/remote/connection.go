@@ -45,10 +45,10 @@ func UserAgent() string { return "harepost-cli/" + version.Read().Version }
 
 // AdminFlags holds the flags of commands that need the admin token.
 type AdminFlags struct {
-	Flags      `embed:""`
-	AdminToken string `name:"admin-token" env:"HAREPOST_ADMIN_TOKEN" placeholder:"TOKEN" help:"The server's admin token, or an operator token. Prefer the environment variable: other users can see command lines."`
+	Flags      `embed:"" group:"Connection and output"`
+	AdminToken string `name:"admin-token" group:"Connection and output" env:"HAREPOST_ADMIN_TOKEN" placeholder:"TOKEN" help:"The server's admin token, or an operator token. Prefer the environment variable: other users can see command lines."`
 
-	AdminTokenFile string `name:"admin-token-file" env:"HAREPOST_ADMIN_TOKEN_FILE" placeholder:"FILE" type:"path" help:"File that contains the admin token."`
+	AdminTokenFile string `name:"admin-token-file" group:"Connection and output" env:"HAREPOST_ADMIN_TOKEN_FILE" placeholder:"FILE" type:"path" help:"File that contains the admin token."`
 }
 
 // HasToken reports whether a token or its file is given.
