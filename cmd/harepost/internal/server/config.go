@@ -10,6 +10,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -75,7 +76,7 @@ func (c *Cmd) Load(logs io.Writer) (Config, error) {
 // load is Load, but continues after a mistake.
 func (c *Cmd) load(logs io.Writer) (cfg Config, mistakes []error) {
 	cfg = Config{Cmd: *c, logger: newLogger(logs, c.LogLevel, c.LogFormat)}
-	mistakes = slices.Concat(c.fileMistakes, []error{c.checkListen()}, c.checkNumbers())
+	mistakes = slices.Concat(c.fileMistakes, []error{c.checkListen(), c.checkPorts()}, c.checkNumbers())
 	checks := []func() error{
 		c.checkResolver,
 		func() (err error) { cfg.egressAllow, err = parsePrefixes("--egress-allow", c.EgressAllow); return err },
@@ -142,12 +143,29 @@ func loopbackPrefixes() []netip.Prefix {
 	return []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8"), netip.MustParsePrefix("::1/128")}
 }
 
+// maxSocketPathBytes leaves space for the zero that ends the path.
+const maxSocketPathBytes = len(syscall.RawSockaddrUnix{}.Path) - 1
+
+// checkPorts rejects two listeners with the same address. Port 0 picks a free port for each.
+func (c *Cmd) checkPorts() error {
+	flags := []string{"--listen", "--inbox-listen", "--pprof", "--cluster-addr"}
+	addresses := []string{c.Listen, c.InboxListen, c.Pprof, c.ClusterAddr}
+	for i, address := range addresses {
+		if first := slices.Index(addresses, address); first < i && address != "" && !strings.HasSuffix(address, ":0") {
+			return fmt.Errorf("%s and %s both have the address %s: give each its own port", flags[first], flags[i], address)
+		}
+	}
+	return nil
+}
+
 func (c *Cmd) checkListen() error {
 	switch {
 	case c.Listen == "" && c.UnixSocket == "":
 		return errors.New("the API needs an address: set --listen or --unix-socket")
 	case (c.TLSCert == "") != (c.TLSKey == ""):
 		return errors.New("--tls-cert and --tls-key must be used together")
+	case len(c.UnixSocket) > maxSocketPathBytes:
+		return fmt.Errorf("--unix-socket: a socket path is limited to %d bytes, and this one has %d", maxSocketPathBytes, len(c.UnixSocket))
 	case c.TLSCert != "" && c.Listen == "":
 		return errors.New("--tls-cert requires --listen: a Unix socket is plain HTTP")
 	}
@@ -233,6 +251,8 @@ func (c *Cmd) checkNumbers() (mistakes []error) {
 	for _, b := range bounded {
 		refuseIf(b.value > b.limit, "--%s must be at most %d (a limit of the storage format), not %d", b.flag, b.limit, b.value)
 	}
+	refuseIf(c.MaxRequestBytes > 0 && c.MaxMetadataBytes > c.MaxRequestBytes,
+		"--max-metadata-bytes %d must not exceed --max-request-bytes %d", c.MaxMetadataBytes, c.MaxRequestBytes)
 	largest := c.largestBody()
 	refuseIf(c.MaxBodyBytes < largest || c.MaxAccountBodyBytes <= 0,
 		"--max-body-bytes-in-flight %d and --max-account-body-bytes-in-flight %d must be above 0, and the first must be at least %d to fit the largest request",

@@ -2,7 +2,9 @@ package server
 
 import (
 	"fmt"
+	"net"
 
+	"github.com/harepost/harepost/cmd/harepost/internal/flagvalue"
 	"github.com/harepost/harepost/internal/publicurl"
 )
 
@@ -22,7 +24,16 @@ func (f *inboxFlags) checkInboxes() error {
 	if _, err := publicurl.Parse(f.InboxURL); err != nil {
 		return fmt.Errorf("--inbox-url %w", err)
 	}
-	return nil
+	if f.InboxListen == "" {
+		return nil
+	}
+	if _, port, err := net.SplitHostPort(f.InboxListen); err == nil {
+		if _, err := net.LookupPort("tcp", port); err == nil {
+			return nil // unlike --listen, the flag accepts the name of a service, such as :https
+		}
+	}
+	_, _, err := flagvalue.SplitAddress("--inbox-listen", f.InboxListen)
+	return err
 }
 
 // inboxURL returns api.Options.InboxURL. Without a setting, inboxes with a listener of their own are

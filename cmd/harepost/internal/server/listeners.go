@@ -130,9 +130,6 @@ func listenUnix(path string) (net.Listener, error) {
 	}
 	ln, err := net.Listen("unix", path)
 	if err != nil {
-		if errors.Is(err, syscall.EINVAL) {
-			return nil, fmt.Errorf("%w (a socket path is limited to 107 bytes, and this one has %d)", err, len(path))
-		}
 		return nil, datadir.ExplainDenied(err)
 	}
 	if err := os.Chmod(path, unixSocketMode); err != nil {

@@ -74,9 +74,6 @@ func TestListenUnixReplacesStaleSocketOnly(t *testing.T) {
 	if _, err := listenUnix(link); err == nil {
 		t.Error("a symbolic link was replaced")
 	}
-	if _, err := listenUnix(filepath.Join(dir, strings.Repeat("x", 120))); err == nil || !strings.Contains(err.Error(), "107 bytes") {
-		t.Errorf("a long path: %v", err)
-	}
 	stale, err := net.ListenUnix("unix", &net.UnixAddr{Name: filepath.Join(dir, "stale")})
 	if err != nil {
 		t.Fatal(err)

@@ -202,7 +202,7 @@ func TestNoPartOfAURLOrAddressIsDropped(t *testing.T) {
 		for part, text := range map[string]string{
 			"none": "127.0.0.1:1", "user": "user:hush@127.0.0.1:1", "name": "user@127.0.0.1:1", "path": "127.0.0.1:1/a", "query": "127.0.0.1:1?a=b", "fragment": "127.0.0.1:1#a",
 		} {
-			_, err := mustParseServe(t, "--data-dir=data", "--node-id=a", "--cluster-addr=127.0.0.1:1", "--join-token=t", c.flag+"="+c.scheme+text).Load(io.Discard)
+			_, err := mustParseServe(t, "--data-dir=data", "--node-id=a", "--cluster-addr=127.0.0.1:2", "--join-token=t", c.flag+"="+c.scheme+text).Load(io.Discard)
 			if used := part == "none" || strings.Contains(c.used, strings.Replace(part, "name", "user", 1)); used != (err == nil) ||
 				err != nil && (!strings.Contains(err.Error(), c.flag) || strings.Contains(err.Error(), "hush")) {
 				t.Errorf("%s with %s: %v", c.flag, part, err)
