@@ -27,8 +27,8 @@
 //
 //   - Rates count the responses and arrivals between the warm-up and the end of the load. A
 //     backlog does not raise delivered/s; it shows as drain time.
-//   - The latency "answer" is the time from when a send was due until its 202 response. The latency
-//     "arrival" is the time from when a send was due until it reached the receiver. In a closed loop,
+//   - The latency to the 202 ("answer" in JSON) runs from when a send was due until its 202 response.
+//     The latency "arrival" runs from the same time until it reached the receiver. In a closed loop,
 //     where a connection sends again as soon as it has a response, they are the latencies at
 //     saturation.
 //   - CPU time and written bytes are counted from the warm-up until the system is idle again, to

@@ -6,6 +6,7 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"strings"
 
 	"github.com/harepost/harepost/bench/report"
 )
@@ -58,11 +59,17 @@ func (o *Options) write(r *report.Report, w io.Writer) error {
 		text = r.WriteJSON
 	}
 	err := text(w)
+	details := "add --html FILE for all metrics with plots, or --output FILE for JSON"
 	if o.Output != "" {
 		err = errors.Join(err, writeFile(o.Output, r.WriteJSON))
+		details = "written to " + o.Output
 	}
 	if o.HTML != "" {
 		err = errors.Join(err, writeFile(o.HTML, r.WriteHTML))
+		details = "written to " + strings.TrimSuffix(o.HTML+" and "+o.Output, " and ")
+	}
+	if err == nil && !o.JSON {
+		_, err = fmt.Fprintln(w, "details    ", details)
 	}
 	return err
 }

@@ -35,7 +35,7 @@ func (c Comparison) WriteText(w io.Writer) error {
 	if len(c.Findings) > 0 {
 		b.WriteString("\nfindings (single values, not tested)\n")
 		for _, f := range c.Findings {
-			fmt.Fprintf(&b, "  %s: %s, %s\n", f.Name, quantity(f.A, f.Unit), quantity(f.B, f.Unit))
+			fmt.Fprintf(&b, "  %s: %s, %s\n", displayName(f.Name), quantity(f.A, f.Unit), quantity(f.B, f.Unit))
 		}
 	}
 	wrapAll(&b, "NOTE", c.OnlyIn)

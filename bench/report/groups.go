@@ -43,7 +43,7 @@ type measure struct {
 
 func percentile(latency string, percent float64) measure {
 	name := latency + "_" + percentText(percent) + "_ms"
-	title := latency + " " + percentText(percent)
+	title := displayName(latency + " " + percentText(percent))
 	return measure{Metric{name, title, "ms", Lower, percent < 100}, latency, percent}
 }
 

@@ -46,7 +46,7 @@ func (r *Report) WriteHTML(w io.Writer) error {
 		Sections: r.sections(),
 		Sheets:   r.sheets(),
 		FewLoads: len(r.loads()) < manyLoads,
-		Notes:    append(r.intervals(), r.Notes...),
+		Notes:    slices.Concat(r.intervals(), r.Notes, r.diskNotes()),
 		Remarks:  r.remarks(),
 	}
 	data.Title, data.Summary = r.summary()
@@ -67,7 +67,7 @@ func (r *Report) WriteHTML(w io.Writer) error {
 func (r *Report) cards() []card {
 	var cards []card
 	for _, f := range r.Findings {
-		cards = append(cards, card{f.Name, quantity(f.Value, f.Unit), f.Interval.suffix()})
+		cards = append(cards, card{displayName(f.Name), quantity(f.Value, f.Unit), f.Interval.suffix()})
 	}
 	loads := r.loads()
 	if len(loads) >= manyLoads {

@@ -138,3 +138,50 @@ func FuzzPage(f *testing.F) {
 		}
 	})
 }
+
+func TestPageTilesHaveTheirOwnTitles(t *testing.T) {
+	page := pageOf(t, sampleThroughput(1))
+	for _, title := range []string{"accepted", "delivered", "latency to the 202", "latency to the arrival"} {
+		if n := strings.Count(page, "<dt>"+title+"</dt>"); n != 1 {
+			t.Errorf("%d tiles have the title %q", n, title)
+		}
+	}
+}
+
+func TestPageHasOneTermForTheLatencyToThe202(t *testing.T) {
+	for name, r := range samples() {
+		r.Findings = append(r.Findings, Finding{Name: "quiet answer p99, beside a flood against alone"})
+		if strings.Contains(visible(t, pageOf(t, r)), "answer") {
+			t.Errorf(`%s: the page has the JSON's name "answer"`, name)
+		}
+	}
+}
+
+func TestPageDescribesTheLoadWithUnits(t *testing.T) {
+	r := &Report{Settings: []Setting{{"loop", "open, 200 sends/s, evenly"}, {"payload", "300"}, {"accounts", "1"}}}
+	const want = "the generator runs an open loop at 200 sends/s, evenly spaced; payload: 300 bytes; accounts: 1"
+	if text := visible(t, pageOf(t, r)); !strings.Contains(text, want) {
+		t.Errorf("the page lacks %q", want)
+	}
+}
+
+func TestPageOmitsDiskPlotIfOtherProgramsWrote(t *testing.T) {
+	for _, r := range []*Report{sampleThroughput(1), sampleSweep(2, sweepRates, 2)} {
+		for byForwarder, wantPlot := range map[float64]bool{0.01: true, 2344: false} {
+			for _, round := range r.Rounds {
+				round.Values[WrittenPerByte] = 2.6
+				if round.System == Forwarder {
+					round.Values[WrittenPerByte] = byForwarder
+				}
+			}
+			page := pageOf(t, r)
+			if strings.Contains(page, "…") {
+				t.Errorf("%s: a title is cut off", r.Scenario)
+			}
+			hasPlot := strings.Contains(page, "<h3>written per payload byte")
+			if hasPlot != wantPlot || strings.Contains(page, "other programs were writing") == wantPlot || !strings.Contains(page, "whole disk") {
+				t.Errorf("%s, forwarder at %g: plot %v, or its explanation is wrong", r.Scenario, byForwarder, hasPlot)
+			}
+		}
+	}
+}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 )
 
 // Limits that keep a page readable.
@@ -45,6 +46,28 @@ func (r *Report) sections() []section {
 	return out
 }
 
+// isPlotted reports whether m is one of the metrics, and its values are fit for a plot.
+func (r *Report) isPlotted(m measure, metrics []string) bool {
+	return slices.Contains(metrics, m.Name) && (m.Name != WrittenPerByte || !r.isDiskShared())
+}
+
+// isDiskShared reports whether the disk wrote more than the payloads for the forwarder, which stores nothing.
+func (r *Report) isDiskShared() bool {
+	return slices.ContainsFunc(r.Groups(), func(g Group) bool { return g.System == Forwarder && g.Values[WrittenPerByte].Median > 1 })
+}
+
+// diskNotes explains the bytes written, if the report has them.
+func (r *Report) diskNotes() []string {
+	const note = "The bytes written come from the counter of the whole disk, which includes the writes of other programs."
+	switch {
+	case r.isDiskShared():
+		return []string{note + " The forwarder stores nothing, so its value shows that other programs were writing, and the plot is left out."}
+	case r.total(WrittenPerByte) > 0:
+		return []string{note}
+	}
+	return nil
+}
+
 // barMetrics are the metrics that get a bar plot.
 var barMetrics = []string{DeliveredRate, AcceptedRate, CPU, PeakRSS, WrittenPerByte, DrainTime}
 
@@ -55,7 +78,7 @@ func (r *Report) barPlots() []plot {
 	}
 	var plots []plot
 	for _, m := range r.measures() {
-		if m.latency == "" && slices.Contains(barMetrics, m.Name) {
+		if r.isPlotted(m, barMetrics) {
 			if p, ok := r.barPlot(m, groups); ok {
 				plots = append(plots, p)
 			}
@@ -138,7 +161,7 @@ var loadMetrics = []string{DeliveredRate, AcceptedRate, CPU, PeakRSS, HeapBytes,
 func (r *Report) loadPlots(axis string, groups []Group) []plot {
 	var plots []plot
 	for _, m := range r.measures() {
-		if m.latency != "" || !slices.Contains(loadMetrics, m.Name) {
+		if !r.isPlotted(m, loadMetrics) {
 			continue
 		}
 		values := valuesOver(groups, m)
@@ -251,10 +274,10 @@ func spread(loads []Load, n int) []Load {
 	return out
 }
 
-// shorten truncates text to the given number of runes.
+// shorten truncates text to the given number of runes, or before an earlier parenthesis.
 func shorten(text string, runes int) string {
 	if r := []rune(text); len(r) > runes {
-		return string(r[:runes-1]) + "…"
+		text, _, _ = strings.Cut(string(r[:runes-1])+"…", " (")
 	}
 	return text
 }

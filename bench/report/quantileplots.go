@@ -22,7 +22,7 @@ func (r *Report) quantilePlots() []plot {
 				}
 			}
 			if len(all) > 0 {
-				plots = append(plots, quantilePlot(name, load, all))
+				plots = append(plots, quantilePlot(displayName(name+" latency"), load, all))
 			}
 		}
 	}
@@ -64,8 +64,8 @@ func quantilePoints(name string, rounds []Round) []point {
 // nines returns the position of a percentile on a logarithmic axis: 1 for 90 %, 2 for 99 %.
 func nines(percent float64) float64 { return -math.Log10(1 - percent/100) }
 
-func quantilePlot(name string, load Load, all []series) plot {
-	p := newPlot(fmt.Sprintf("%s latency, %s", name, load))
+func quantilePlot(title string, load Load, all []series) plot {
+	p := newPlot(fmt.Sprintf("%s, %s", title, load))
 	var values []float64
 	rightmost := 2.0
 	for _, s := range all {
@@ -75,7 +75,7 @@ func quantilePlot(name string, load Load, all []series) plot {
 		}
 	}
 	var s scale
-	p.Y, s = valueAxis(name+" latency", "ms", values, true, yFrom, yTo)
+	p.Y, s = valueAxis(title, "ms", values, true, yFrom, yTo)
 	p.X = axis{Title: "percentile", From: xFrom, To: xTo, high: rightmost}
 	p.X.mark(0, "0")
 	for _, percent := range []float64{50, 90, 99, 99.9, 99.99, 99.999} {

@@ -257,7 +257,7 @@ var Metrics = []Metric{
 	{RefusedRate, "refused by the receiver/s", "", Lower, false},
 	{BesideP99, "arrival p99 of the other host", "ms", Lower, false},
 	{CPU, "CPU per delivery", "µs", Lower, true},
-	{WrittenPerByte, "written per payload byte", "", Lower, false},
+	{WrittenPerByte, "written per payload byte (whole disk)", "", Lower, false},
 	{SyncRate, "syncs/s", "", Neither, false},
 	{EntriesPerSync, "entries per sync", "", Neither, false},
 	{RSS, "RSS", "B", Lower, false},

@@ -2,12 +2,18 @@ package report
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 )
 
 // latencyTitles has the latencies of the summary, each with the words that follow "latency".
 var latencyTitles = map[string]string{"answer": "to the 202", "arrival": "to the arrival"}
+
+var answerLatency = regexp.MustCompile(`\banswer (latency|max|p[\d.]+)`)
+
+// displayName rewords a name with "answer", which is the JSON's name for the latency to the 202.
+func displayName(name string) string { return answerLatency.ReplaceAllString(name, "$1 to the 202") }
 
 // summary returns the title and the main results, with which both the text and the page begin.
 func (r *Report) summary() (title string, cards []card) {
@@ -16,13 +22,13 @@ func (r *Report) summary() (title string, cards []card) {
 		return r.title(), nil
 	}
 	if rate, ok := g.Values[AcceptedRate]; ok {
-		cards = append(cards, card{"rate", number(rate.Median), "sends accepted a second"})
+		cards = append(cards, card{"accepted", number(rate.Median), "sends accepted a second"})
 	}
-	cards = append(cards, card{"rate", number(g.Values[DeliveredRate].Median), "deliveries a second"})
+	cards = append(cards, card{"delivered", number(g.Values[DeliveredRate].Median), "deliveries a second"})
 	for _, name := range r.latencyNames() {
 		at := func(percent float64) string { return quantity(g.Values[percentile(name, percent).Name].Median, "ms") }
 		if words, ok := latencyTitles[name]; ok && g.Values[percentile(name, 99).Name].Max > 0 {
-			cards = append(cards, card{"latency", at(99), fmt.Sprintf("%s at p99; p50 %s, p99.9 %s, max %s", words, at(50), at(99.9), at(100))})
+			cards = append(cards, card{"latency " + words, at(99), fmt.Sprintf("at p99; p50 %s, p99.9 %s, max %s", at(50), at(99.9), at(100))})
 		}
 	}
 	lost, _ := r.losses()
@@ -43,10 +49,9 @@ func (r *Report) writeSummary(b *strings.Builder) {
 	for i, c := range cards {
 		if i == 0 {
 			b.WriteByte('\n')
-		} else if c.Name == cards[i-1].Name {
-			c.Name = ""
 		}
-		wrap(b, c.Name, c.Value+" "+c.Detail)
+		label, rest, _ := strings.Cut(c.Name, " ") // the column of labels fits one word
+		wrap(b, label, c.Value+" "+rest+" "+c.Detail)
 	}
 }
 

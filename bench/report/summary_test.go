@@ -30,8 +30,8 @@ func TestSummaryShowsFastestLoadOfSystemUnderTest(t *testing.T) {
 	add(Engine, "rate", 40_000, 40_000)
 	const head = `throughput: engine, 64 connections
 
-rate        31,001 sends accepted a second
-            31,000 deliveries a second
+accepted    31,001 sends accepted a second
+delivered   31,000 deliveries a second
 latency     9.00 ms to the arrival at p99; p50 2.00 ms, p99.9 12.0 ms, max 30.0 ms
 lost        0 of the accepted sends, in the whole run
 `

@@ -31,7 +31,7 @@ func (r *Report) WriteText(w io.Writer) error {
 	if len(r.Findings) > 0 {
 		b.WriteString("\nfindings\n")
 		for _, f := range r.Findings {
-			fmt.Fprintf(&b, "  %s: %s%s\n", f.Name, quantity(f.Value, f.Unit), f.Interval.suffix())
+			fmt.Fprintf(&b, "  %s: %s%s\n", displayName(f.Name), quantity(f.Value, f.Unit), f.Interval.suffix())
 		}
 	}
 	wrapAll(&b, "NOTE", slices.Concat(r.Notes, r.remarks()))
@@ -42,7 +42,6 @@ func (r *Report) WriteText(w io.Writer) error {
 	for _, f := range r.facts() {
 		wrap(&b, f.Name, f.Text)
 	}
-	wrap(&b, "details", "add --html FILE for all metrics with plots, or --output FILE for JSON")
 	if _, err := io.WriteString(w, printable(b.String())); err != nil {
 		return fmt.Errorf("report: write as text: %w", err)
 	}
@@ -71,7 +70,7 @@ func (r *Report) facts() []fact {
 	add("durability", r.Durability)
 	var settings []string
 	for _, s := range r.Settings {
-		settings = append(settings, s.Name+" "+s.Value)
+		settings = append(settings, s.text())
 	}
 	add("load", strings.Join(settings, "; "))
 	if c := r.Ceiling; c != nil {
@@ -85,6 +84,23 @@ func (r *Report) facts() []fact {
 		add("generator", text)
 	}
 	return facts
+}
+
+// loopWords rewords the setting "loop". The JSON keeps its short values, which a comparison matches.
+var loopWords = strings.NewReplacer(
+	"loop: closed", "the generator runs a closed loop",
+	"loop: open, Poisson", "the generator runs an open loop with Poisson arrivals",
+	"loop: open,", "the generator runs an open loop at",
+	"/s, Poisson", "/s, with Poisson arrivals",
+	"/s, evenly", "/s, evenly spaced",
+)
+
+// text describes the setting for a reader.
+func (s Setting) text() string {
+	if s.Name == "payload" && strings.TrimRight(s.Value, "0123456789") != s.Value {
+		s.Value += " bytes"
+	}
+	return loopWords.Replace(s.Name + ": " + s.Value)
 }
 
 func (r *Report) title() string {
