@@ -98,7 +98,7 @@ func TestPageContainsExpectedSections(t *testing.T) {
 	check("broken", "ACKNOWLEDGED SENDS LOST: 12", "in memory", "connection refused")
 	check("empty", "nothing was measured")
 	check("variants", "engine, beside black holes", "moon phase")
-	for name, plots := range map[string]int{"throughput": 7, "sweep": 22, "outage": 6, "empty": 0} {
+	for name, plots := range map[string]int{"throughput": 6, "sweep": 22, "outage": 6, "empty": 0} {
 		if got := strings.Count(pageOf(t, pages()[name]), `<svg class="plot"`); got != plots {
 			t.Errorf("%s: %d plots, want %d", name, got, plots)
 		}

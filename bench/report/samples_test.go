@@ -76,9 +76,6 @@ func sampleThroughput(seed uint64) *Report {
 					"arrival": s.latency(int64(rate*10), 2*p50*drift, 0.5),
 				},
 			})
-			if system == Forwarder {
-				r.Rounds[len(r.Rounds)-1].Values[WrittenPerByte] /= 100
-			}
 		}
 	}
 	r.Findings = []Finding{{Name: "delivered/s against the forwarder", Value: 0.84, Better: Higher}}
