@@ -38,7 +38,7 @@ type DeliveriesCmd struct {
 func deliveryRoute(id string) remote.Route { return remote.At("/v1/deliveries").Object("delivery", id) }
 
 // deliveryView returns the view of a whole delivery, which reads its callbacks with the session.
-func deliveryView(api *remote.Session) view.View[client.Delivery] {
+func deliveryView(api *remote.Session) view.Single[client.Delivery] {
 	return view.Of(func(sh *terminal.Shell, d client.Delivery) { printDelivery(sh, api, d) })
 }
 
