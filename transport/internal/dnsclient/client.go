@@ -306,12 +306,12 @@ func (c *Client) serverList() []string {
 // such name. A result that q has already counts as the first server's.
 func (c *Client) ask(ctx context.Context, q *query) error {
 	servers, last, timeouts := c.serverList(), errNoUsableAnswer, 0
-	for round := range exchangeTries {
-		for i, server := range servers {
+	for range exchangeTries {
+		for _, server := range servers {
 			if ctx.Err() != nil && !q.hasResult() {
 				return last
 			}
-			q.timeout = tryTimeout(timeouts, round == exchangeTries-1 && i == len(servers)-1)
+			q.timeout = tryTimeout(timeouts)
 			c.exchange(ctx, server, q)
 			switch {
 			case syserr.NoSockets(q.err):
@@ -335,13 +335,11 @@ func (c *Client) ask(ctx context.Context, q *query) error {
 // tryTimeout returns how long a try may take after some that have timed out. The first timeout may
 // mean that the servers are slow, so the next try is long. The tries after it are short, so that a
 // lost packet can still be repeated within LookupTimeout.
-func tryTimeout(timeouts int, isLast bool) time.Duration {
-	switch {
-	case isLast:
-		return LookupTimeout - exchangeTimeout
-	case timeouts == 0:
+func tryTimeout(timeouts int) time.Duration {
+	switch timeouts {
+	case 0:
 		return exchangeTimeout
-	case timeouts == 1:
+	case 1:
 		return 2500 * time.Millisecond
 	}
 	return 500 * time.Millisecond

@@ -190,7 +190,7 @@ func TestSlowOrLossyServersRespondWithinALookup(t *testing.T) {
 		delays [][]time.Duration // of each server's first and second response
 		took   time.Duration
 	}{
-		"one slow server":             {[][]time.Duration{{3 * time.Second, 3 * time.Second}}, 4500 * time.Millisecond},
+		"one slow server":             {[][]time.Duration{{2 * time.Second, 2 * time.Second}}, 3500 * time.Millisecond},
 		"two slow servers":            {[][]time.Duration{{2 * time.Second, 2 * time.Second}, {2 * time.Second, 2 * time.Second}}, 3500 * time.Millisecond},
 		"the first is dead":           {[][]time.Duration{{lost, lost}, {0, 0}}, 1500 * time.Millisecond},
 		"a loss beside a dead first":  {[][]time.Duration{{lost, lost}, {lost, 0}}, 4500 * time.Millisecond},
@@ -219,6 +219,21 @@ func TestSlowOrLossyServersRespondWithinALookup(t *testing.T) {
 			}
 		})
 	}
+}
+
+// The first send to a name waits for its lookup, and many clients give up after five seconds.
+func TestOneSilentServerFailsALookupBeforeItsTimeout(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		client := &Client{servers: []string{"127.0.0.1:9"}}
+		client.Dialer.ControlContext = func(ctx context.Context, _, _ string, _ syscall.RawConn) error {
+			<-ctx.Done()
+			return ctx.Err()
+		}
+		began := time.Now()
+		if _, err := client.TXT(t.Context(), "a.example"); err == nil || time.Since(began) != 4*time.Second {
+			t.Errorf("%v after %v", err, time.Since(began))
+		}
+	})
 }
 
 // A UDP response that ends inside its records is asked for again over TCP, whether or
