@@ -53,8 +53,8 @@ func (i *Interrupt) Fire() {
 	i.fire(warnStreamEvicted)
 }
 
-// EndStream is Fire, but only for an attempt that reads the streamed body of a 2xx. That attempt
-// stays delivered, and gets a Result.Warning.
+// EndStream is Fire, but only for an attempt that reads the streamed body of a 2xx without capturing
+// it. That attempt stays delivered, and gets a Result.Warning.
 func (i *Interrupt) EndStream() {
 	i.mu.Lock()
 	defer i.mu.Unlock()

@@ -30,6 +30,12 @@ func (x *exchange) isStream(req *Request, res *Result) bool {
 	return x.head.openEnded && res.Outcome == Delivered && req.profile().mayBeJob
 }
 
+// mayEndAtStop reports whether Interrupt.EndStream may end the present response. A captured stream
+// is repeated instead, because its callback would report a part of the result as a success.
+func (x *exchange) mayEndAtStop(req *Request, res *Result) bool {
+	return x.isStream(req, res) && !x.head.isCaptured()
+}
+
 // readStream is readBody for a stream, whose head ended at now. It keeps only what req.Capture asks for.
 func (x *exchange) readStream(req *Request, res *Result, now, deadline time.Time) (whole bool) {
 	if x.head.isCaptured() {

@@ -93,6 +93,9 @@ func TestStreamThatIsCutOffIsDeliveredWithAWarning(t *testing.T) {
 		"stopped":           {serve: sendAndStayOpen(chunked200), interrupt: (*Interrupt).EndStream, want: warnStreamStopped},
 	} {
 		for _, capture := range []*Capture{nil, {MaxBytes: 100_000}} {
+			if capture != nil && c.interrupt != nil {
+				continue // see TestCapturedStreamIsEvictedButNotEndedAtAStop
+			}
 			t.Run(fmt.Sprint(name, ", captured: ", capture != nil), func(t *testing.T) {
 				tr, req := open(t), to(receiver(t, afterRequest(c.serve)), "POST", "/", "{}")
 				req.Timeout, req.Capture, req.Interrupt = cmp.Or(c.timeout, patience), capture, new(Interrupt)
@@ -107,6 +110,28 @@ func TestStreamThatIsCutOffIsDeliveredWithAWarning(t *testing.T) {
 					t.Errorf("%v %q with the warning %q, want %q", res.Outcome, res.Error(), res.Warning, c.want)
 				}
 			})
+		}
+	}
+}
+
+// After a stop the job is repeated, since its callback would report a part of the result as a success.
+func TestCapturedStreamIsEvictedButNotEndedAtAStop(t *testing.T) {
+	for _, want := range []string{"", warnStreamEvicted} {
+		var interrupt Interrupt
+		tr, req := open(t), to(receiver(t, afterRequest(func(c net.Conn) {
+			_ = c.(*net.TCPConn).SetWriteBuffer(64 << 10)
+			send(chunked200 + chunkOf(15<<20))(c) // returns only once the attempt reads the stream
+			if want == warnStreamEvicted {
+				interrupt.Fire()
+			} else {
+				interrupt.EndStream()
+			}
+			interrupt.closing.Wait()
+			send("0\r\n\r\n")(c)
+		})), "POST", "/", "{}")
+		req.Capture, req.Interrupt = &Capture{MaxBytes: 100_000}, &interrupt
+		if res := do(tr, req); res.Outcome != Delivered || res.Warning != want {
+			t.Errorf("%v with the warning %q, want %q", res.Outcome, res.Warning, want)
 		}
 	}
 }
