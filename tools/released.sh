@@ -45,8 +45,9 @@ if ! git cat-file -e "$commit^{commit}" 2>/dev/null; then
 fi
 
 # Each result is made in a temporary directory and renamed, so that concurrent runs do not interfere.
+# Its name begins with a dot, because `go list ./...` would otherwise see a half-made checkout.
 mkdir -p "$dir"
-new=$(mktemp -d "$dir/new.XXXXXX")
+new=$(mktemp -d "$dir/.new.XXXXXX")
 trap 'rm -rf "$new"' EXIT
 
 if ! [ -d "$dir/source" ]; then
