@@ -148,6 +148,7 @@ func (m strike) cutUnsyncedLeaderAtDemotion() func() {
 }
 
 // Node.Transfer waits for the entries in flight, so half of the transfers ask raft directly.
+// They must not repeat a failed transfer, in which raft hangs: see failedTransfers.
 func (m strike) cutUnsyncedLeaderAtTransfer() func() {
 	w := m.pickWindow()
 	if w.leader == nil {
@@ -155,7 +156,7 @@ func (m strike) cutUnsyncedLeaderAtTransfer() func() {
 	}
 	m.cutInWindow(w, func() {
 		l, id, address := w.leader, w.informed.id, w.informed.address()
-		if m.chance.happens(.5) {
+		if m.chance.happens(.5) || l.raft.failedTransfers.has(l.raft.leaderTerm.Load(), id) {
 			_ = l.transferAfter(0, id, address)
 		} else {
 			l.raft.raft.LeadershipTransferToServer(id, address)
