@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
+	"path/filepath"
 	"runtime/debug"
 	"strings"
 	"testing"
@@ -93,19 +94,15 @@ func TestChildWithoutSpaceForAJobIsReplaced(t *testing.T) {
 	}
 }
 
-// A replaced child would have to compile every script again. On a busy machine a late garbage
-// collection can fill one too, but not three in a row.
+// A replaced child would have to compile every script again.
 func TestChildLastsWithAllTheCodeThatItKeeps(t *testing.T) {
-	for range 3 {
-		if childrenForMuchCode(t) == 1 {
-			return
-		}
-	}
-	t.Error("the scripts took several children each time")
-}
-
-func childrenForMuchCode(t *testing.T) int {
 	p, _ := newRealPool(t, 1024)
+	// On a busy machine a late garbage collection can fill a child too. This child waits for each one.
+	p.opts.Program = filepath.Join(t.TempDir(), "child")
+	wrapper := fmt.Sprintf("#!/bin/sh\nGODEBUG=gcstoptheworld=2 exec /proc/%d/exe \"$@\"\n", os.Getpid())
+	if err := os.WriteFile(p.opts.Program, []byte(wrapper), 0o700); err != nil {
+		t.Fatal(err)
+	}
 	var noise strings.Builder
 	for noise.Len() < 40_000 {
 		noise.WriteString(rand.Text())
@@ -119,7 +116,9 @@ func childrenForMuchCode(t *testing.T) int {
 		}
 		pids[p.proven.idle[0].process.Pid] = true
 	}
-	return len(pids)
+	if len(pids) != 1 {
+		t.Errorf("the scripts took %d children", len(pids))
+	}
 }
 
 func TestLargestPayloadOfUnusualNumbersKeepsItsDigits(t *testing.T) {
