@@ -61,9 +61,13 @@ func (m strike) pickWindow() (w window) {
 // cutInWindow makes a send in the window, starts meanwhile beside it, and cuts the leader's power.
 func (m strike) cutInWindow(w window, meanwhile func()) {
 	l, gate := w.leader, make(chan struct{})
-	if !l.disk.syncGate.CompareAndSwap(nil, &gate) {
+	// A stop holds the node's turn while it waits for a sync, so it must end before the gate shuts.
+	l.node.turn <- struct{}{}
+	defer func() { <-l.node.turn }()
+	if l.dead.Load() {
 		return
 	}
+	l.disk.syncGate.Store(&gate)
 	defer close(gate) // only the discarded disk is synced
 	defer strike{m.nemesis, new(atomic.Int64)}.spoil([]route{{l.node.address(), w.absent.address()}}, cutLink)()
 	n := int(m.w.extraClients.Add(1)) + simClients
@@ -76,12 +80,8 @@ func (m strike) cutInWindow(w window, meanwhile func()) {
 }
 
 // cutAndCountDropped cuts the power of l, and returns how many of raft's entries its disk lacks.
+// The caller holds n.turn.
 func (n *simNode) cutAndCountDropped(l *process) int64 {
-	n.turn <- struct{}{}
-	defer func() { <-n.turn }()
-	if l.dead.Load() {
-		return 0
-	}
 	last := l.raft.raft.LastIndex()
 	n.cut(l, 0, "power cut before the sync")
 	disk := n.mem.CrashClone(vfs.CrashCloneCfg{})
