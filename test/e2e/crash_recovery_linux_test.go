@@ -99,7 +99,11 @@ func closeFileGate(t *testing.T, path string, lease int) *fileGate {
 	file, err := os.Open(path)
 	must.NoError(t, err)
 	t.Cleanup(func() { file.Close() })
-	_, err = unix.FcntlInt(file.Fd(), unix.F_SETLEASE, lease)
+	// A child that another test is starting may still share the descriptor of an earlier gate.
+	until(t, "no other process has opened "+path, func() (bool, string) {
+		_, err = unix.FcntlInt(file.Fd(), unix.F_SETLEASE, lease)
+		return !errors.Is(err, unix.EAGAIN), "the lease is refused"
+	})
 	if errors.Is(err, unix.EINVAL) {
 		harnesstest.Missing(t, "set TMPDIR to a file system that has leases: %v", err)
 	}
