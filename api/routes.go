@@ -37,7 +37,8 @@ func (s *Server) routes(own *native.Handlers, fanOut *svix.API) []web.Route {
 		{Method: "GET", Path: "/v1/backup", Access: admin, Scope: web.Backup, Handle: s.getBackup, Flags: web.Local, Doc: web.Doc{
 			ID: "getBackup", Tag: "Operators", Summary: "Take a backup of the running server",
 			Description: "Streams a consistent tar archive of all data, including everything acknowledged before the request, and nothing that was erased " +
-				"before it. Removing that can delay the first byte of the archive by minutes. Sends and deliveries continue meanwhile. The archive " +
+				"before it. Removing that can delay the first byte of the archive by minutes. A follower's backup may lack the leader's latest changes. " +
+				"Sends and deliveries continue meanwhile. The archive " +
 				"is complete only if it ends with SHA256SUMS, which `harepost backup` checks. `harepost restore` creates a data directory from it. " +
 				"A backup is as sensitive as the data directory.",
 			Responses: []string{"Backup", "BackupRunning"},

@@ -52,6 +52,17 @@ func waitForVoters(t *testing.T, p pod, want int) {
 	})
 }
 
+func leaderOf(t *testing.T, pods []pod) pod {
+	t.Helper()
+	for _, p := range pods {
+		if _, ready, _ := p.request("GET", "/readyz", "", ""); strings.Contains(ready, `"role":"leader"`) {
+			return p
+		}
+	}
+	t.Fatal("no pod is the leader")
+	return pod{}
+}
+
 // find returns the group of expr's first match.
 func find(t *testing.T, text, expr string) string {
 	t.Helper()
@@ -132,7 +143,7 @@ func TestThreeNodesFormClusterAndAreRestoredAsDocumented(t *testing.T) {
 	checkShopExists(t, pods)
 
 	backup := filepath.Join(t.TempDir(), "backup.tar")
-	n.run("backup", backup, "--url", pods[0].url)
+	n.run("backup", backup, "--url", leaderOf(t, pods).url) // a follower's backup may still lack the shop
 	pods[0].call(t, "POST", "/v1/accounts", adminToken, `{"name":"later"}`)
 	for _, p := range pods {
 		p.Kill()
