@@ -23,6 +23,8 @@ func TestServerOpensDataOfRelease080(t *testing.T) { checkDataLike080(t, "testda
 // Release 0.9.0 wrote the same kinds of deliveries, into log files whose headers have their sizes.
 func TestServerOpensDataOfRelease090(t *testing.T) { checkDataLike080(t, "testdata/release-0.9.0") }
 
+func TestServerOpensDataOfRelease0100(t *testing.T) { checkDataLike080(t, "testdata/release-0.10.0") }
+
 // checkDataLike080 opens the directories of a folder, whose README.md describes the deliveries.
 func checkDataLike080(t *testing.T, folder string) {
 	t.Parallel()
@@ -42,7 +44,7 @@ func checkDataLike080(t *testing.T, folder string) {
 	}
 }
 
-// A stored080 is a server on one data directory of release 0.8.0 or 0.9.0.
+// A stored080 is a server on one data directory of a release from 0.8.0 to 0.10.0.
 type stored080 struct {
 	storedServer
 	events []map[string]any

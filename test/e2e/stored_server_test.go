@@ -49,7 +49,7 @@ func newStoredServer(t *testing.T, name string) storedServer {
 	return storedServer{t: t, now: time.Now(), killed: name == "killed"}
 }
 
-// startWithEvents starts the server on dir, with the flags that wrote the data of 0.7.0 to 0.9.0.
+// startWithEvents starts the server on dir, with the flags that wrote the data of 0.7.0 to 0.10.0.
 func (s *storedServer) startWithEvents(dir, keyFile, eventsAddress string, flags ...string) {
 	flags = append(flags, "--data-dir", dir, "--encryption-key-file", keyFile, "--events-url", "http://"+eventsAddress+"/events",
 		"--svix-retry-schedule", "10h,10h", "--svix-disable-after", "0s",
