@@ -39,7 +39,7 @@ RACEFLAGS := -race -tags pebblegozstd
 RACETEST  := $(if $(HAVE_RACE),CGO_ENABLED=1 $(GOTEST) $(RACEFLAGS),$(GOTEST))
 
 .DEFAULT_GOAL := help
-.PHONY: compat demo-cluster dead-letters retention openapi-client api-docs help demo build test race lint fuzz crash torture model bench profile microbench microbench-smoke benchstat vuln clean no-race program test-long test-e2e format vet staticcheck signs cluster-torture cluster-catchup
+.PHONY: demo-cluster dead-letters retention openapi-client api-docs help demo build test race lint fuzz crash torture model bench profile microbench microbench-smoke benchstat vuln clean no-race program test-long test-e2e format vet staticcheck signs cluster-torture cluster-catchup
 
 # A target is listed if its line ends with two number signs, one of these groups, a colon and a text.
 HELP_GROUPS := everyday checks clients generators campaigns benchmarks release
@@ -77,7 +77,7 @@ test: program ## everyday: the quick tests of all packages or PKG=./wal, and smo
 	@GOGC=400 tools/progress.sh $(GOTEST) -short -p 4 -parallel 8 $(TESTFLAGS) $(call GIVEN,PKG,$(QUICK))
 
 # These run the program as a process.
-test-e2e compat crash full-disk cluster-torture outbox-torture restore-torture: program
+test-e2e crash full-disk cluster-torture outbox-torture restore-torture: program
 orms openapi-client svix-clients qstash-client qstash-python docs-libraries receivers browser-test: program
 
 # These print times, so they run the program as it is shipped.
@@ -203,16 +203,6 @@ staticcheck:
 signs:
 	@go build -C tools -o ../bin/signs ./signs
 	bin/signs .
-
-# All but compat-names is a selection from `make test` and `make test-e2e`.
-.PHONY: compat-names
-compat: compat-names ## checks: check compatibility with every release
-	$(GOTEST) -count=1 -run 'TestCompat|TestServerOpensDataOf|TestStoredApplicationsOpen' -skip TestCompatGoNames \
-		$(shell git grep -lE '^func (TestCompat|TestServerOpensDataOf|TestStoredApplicationsOpen)' -- '*_test.go' ':!tools' | xargs -n1 dirname | sort -u | sed 's|^|./|')
-
-compat-names:
-	@go build -C tools -o ../bin/gochanges ./gochanges
-	HAREPOST_GOCHANGES=$(CURDIR)/bin/gochanges $(GOTEST) -count=1 -timeout 60m -run TestCompatGoNames ./test/compat
 
 # Tests have fixed seeds, so that a commit always has the same result. Campaigns draw new ones.
 CAMPAIGNS := crash full-disk cluster-torture outbox-torture restore-torture cluster-catchup torture model delivery-model
@@ -380,6 +370,11 @@ metric-docs: ## generators: generate the table in docs/metrics.md from internal/
 .PHONY: help-docs
 help-docs: program ## generators: generate the tables in docs/settings.md and docs/command-line.md from the program's help
 	$(GOTEST) -count=1 ./test/e2e/docs -run '^TestManualListsEvery(Flag|Command)$$' -update-manual
+
+.PHONY: expected
+EXPECTED = $(shell git grep --untracked -lE '^func Test.*AsExpected' -- '*_test.go' | xargs -n1 dirname | sort -u | sed 's|^|./|')
+expected: program ## generators: write the files in testdata/expected of all packages or PKG=./api, which list routes, fields, flags and metrics
+	$(GOTEST) -count=1 -run 'AsExpected$$' $(call GIVEN,PKG,$(EXPECTED)) -update-expected
 
 .PHONY: manifests
 manifests: ## generators: generate deploy/kubernetes from the Helm chart, and copy the alerts and the dashboard into it

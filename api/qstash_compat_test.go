@@ -15,12 +15,12 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/harepost/harepost/test/compat"
+	"github.com/harepost/harepost/test/expected"
 	"github.com/harepost/harepost/test/must"
 )
 
-// TestCompatQStashAPIIsKept uses every route of /v2, which has no document, and compares what the
-// server does with each release. The server ignores most unknown input, so a header, field or
+// TestQStashAPIIsAsExpected uses every route of /v2, which has no document, and lists what the
+// server does. The server ignores most unknown input, so a header, field or
 // parameter counts as supported only if an invalid value is refused, or a filter excludes something.
 //
 //	GET /v2/dlq/{dlqId}: 200, no token 401, unknown 404
@@ -28,13 +28,13 @@ import (
 //	GET /v2/dlq 200 .messages[].label: "a", may be absent, string
 //	POST /v2/publish/{url} Upstash-Retries: 200, invalid 400
 //	request Upstash-Retried: "0", "1"
-func TestCompatQStashAPIIsKept(t *testing.T) {
+func TestQStashAPIIsAsExpected(t *testing.T) {
 	t.Parallel()
 	s, key := startSealed(t)
-	o := &qstashObserver{testServer: s, key: key, items: compat.Items{}, first: map[string]qstashRequest{}, values: map[string]string{
+	o := &qstashObserver{testServer: s, key: key, items: expected.Items{}, first: map[string]qstashRequest{}, values: map[string]string{
 		"{url}": startReceiver(t, 200).url, "{group}": "group", "{queue}": "queue", "{flow}": "flow", "{schedule}": "full",
 	}}
-	o.samples = compat.Samples{
+	o.samples = expected.Samples{
 		Opaque: []string{"lastScheduleStates", "responseHeader", "responseHeaders"},
 		Enums: strings.Fields("cancelled deduplicated delay deleted isPaused isPinnedParallelism isPinnedRate iss label labels maxRetries " +
 			"method parallelism paused period rate rateMax ratePeriod responseStatus retries state timeout"),
@@ -46,7 +46,7 @@ func TestCompatQStashAPIIsKept(t *testing.T) {
 	o.observeHeaders()
 	o.observeRefusals()
 	o.items.AddSamples(&o.samples)
-	compat.Keep(t, "qstash-api", o.items)
+	expected.File(t, "qstash-api.txt", o.items.String())
 	o.checkComplete()
 }
 
@@ -56,8 +56,8 @@ type qstashObserver struct {
 	key     string
 	values  map[string]string        // of the placeholders in routes and bodies
 	first   map[string]qstashRequest // by route
-	items   compat.Items
-	samples compat.Samples
+	items   expected.Items
+	samples expected.Samples
 }
 
 type qstashRequest struct {
@@ -113,7 +113,7 @@ func (o *qstashObserver) ask(route, body string, headers ...string) map[string]a
 			must.NoError(o.t, err)
 			parent[name] = valid
 			o.refuse(route, path, qstashRequest{query, string(text), headers})
-			o.items.Add(route+" "+path, compat.TypeOf(valid))
+			o.items.Add(route+" "+path, expected.TypeOf(valid))
 		})
 	}
 	object, _ := value.(map[string]any)
@@ -354,7 +354,7 @@ func (o *qstashObserver) observeRefusals() {
 }
 
 // checkComplete fails the test if a route, or a field or header in the dialect's source, would be
-// missing from the next release's list.
+// missing from the list.
 func (o *qstashObserver) checkComplete() {
 	listed := "\n" + qstashPlaceholder.ReplaceAllString(o.items.String(), "{}")
 	for _, r := range o.routesOf("/v2/keys") {

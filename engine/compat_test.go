@@ -6,13 +6,13 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/internal/credential"
-	"github.com/harepost/harepost/test/compat"
+	"github.com/harepost/harepost/test/expected"
 	"github.com/harepost/harepost/test/must"
 )
 
 // The engine has a failing endpoint, a queue with a backlog and an expiring certificate, without
 // which some metrics are absent.
-func TestCompatEngineMetricsAreKept(t *testing.T) {
+func TestEngineMetricsAreAsExpected(t *testing.T) {
 	t.Parallel()
 	withAllLabels := func(o *Options) { o.ConsoleURL, o.NamesInMetrics = "https://hooks.example/console", true }
 	var page strings.Builder
@@ -26,7 +26,7 @@ func TestCompatEngineMetricsAreKept(t *testing.T) {
 		letPass(countTime)
 		p.e.WriteMetrics(&page)
 	})
-	items := compat.Items{}
+	items := expected.Items{}
 	items.AddMetrics(page.String())
-	compat.KeepMetrics(t, "metrics-engine", items)
+	expected.File(t, "metrics.txt", items.String())
 }

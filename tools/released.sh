@@ -5,7 +5,7 @@
 #	tools/released.sh --pgo [RELEASE]     the program as `make build` builds it, for benchmarks
 #	tools/released.sh --source [RELEASE]  only the source
 #
-# RELEASE is a version in test/compat/testdata/releases.txt, by default the last, or a commit.
+# RELEASE is a version in tools/releases.txt, by default the last, or a commit.
 # Results are kept in out/released/RELEASE. The exit status is 3 if the commit is unavailable, as
 # in a shallow clone.
 set -euo pipefail
@@ -18,8 +18,7 @@ case ${1:-} in
 -*) echo "usage: tools/released.sh [--pgo | --source] [RELEASE]" >&2 && exit 2 ;;
 esac
 
-release=$(awk -v want="${1:-}" '/^[0-9]/ && (want == "" || $1 == want) { found = $1 " " $2 } END { print found }' \
-	test/compat/testdata/releases.txt)
+release=$(awk -v want="${1:-}" '/^[0-9]/ && (want == "" || $1 == want) { found = $1 " " $2 } END { print found }' tools/releases.txt)
 if [ -n "$release" ]; then
 	read -r name commit <<<"$release"
 elif commit=$(git rev-parse --verify --quiet --short "$1^{commit}"); then

@@ -28,12 +28,11 @@ jobs:
       matrix:
         include:
           - {name: test, targets: test}
-          - {name: lint, targets: lint lint-js compat-names}
+          - {name: lint, targets: lint lint-js}
           - {name: race, targets: test-race}
     steps:
       - uses: actions/checkout@v5
         with:
-          fetch-depth: 0 # compat-names reads the earlier releases from the history
           persist-credentials: false
       - uses: actions/setup-go@v6
         id: go

@@ -23,7 +23,7 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/sviximport"
 	"github.com/harepost/harepost/cmd/harepost/internal/version"
 	"github.com/harepost/harepost/engine/backup"
-	"github.com/harepost/harepost/test/compat"
+	"github.com/harepost/harepost/test/expected"
 )
 
 // jsonOutputs maps each function to the values that it prints with --json, excluding API responses.
@@ -59,20 +59,20 @@ var jsonOutputs = map[string]struct {
 	"version.Cmd.Run":               {"harepost version", version.Info{}},
 }
 
-func TestCompatJSONOutputIsKept(t *testing.T) {
-	items := compat.Items{}
+func TestJSONOutputIsAsExpected(t *testing.T) {
+	items := expected.Items{}
 	for _, output := range jsonOutputs {
 		items.AddJSON(output.command, reflect.TypeOf(output.value))
 	}
-	compat.Keep(t, "json-output", items)
+	expected.File(t, "json-output.txt", items.String())
 }
 
 // responses are the arguments of PrintJSON that are responses of the API.
 var responses = []string{"api.Raw()", "row", "json.RawMessage(e.Body)"}
 
-// TestCompatKnowsEveryJSONOutput looks for calls of PrintJSON and PrintJSONLine in
+// TestEveryJSONOutputIsListed looks for calls of PrintJSON and PrintJSONLine in
 // functions that jsonOutputs does not have.
-func TestCompatKnowsEveryJSONOutput(t *testing.T) {
+func TestEveryJSONOutputIsListed(t *testing.T) {
 	files, err := filepath.Glob("*.go")
 	if err != nil {
 		t.Fatal(err)

@@ -2,7 +2,6 @@ package main
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 
@@ -10,7 +9,7 @@ import (
 
 	"github.com/harepost/harepost/cmd/harepost/internal/cmdline"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
-	"github.com/harepost/harepost/test/compat"
+	"github.com/harepost/harepost/test/expected"
 )
 
 // commandModel returns kong's model of the command line.
@@ -23,16 +22,20 @@ func commandModel(t *testing.T) *kong.Kong {
 	return k
 }
 
-func TestCompatCommandsAreKept(t *testing.T) {
-	items := compat.Items{}
+// The manual's generated tables have the commands, but only the flags of serve.
+func TestCommandsAreAsExpected(t *testing.T) {
+	items := expected.Items{}
 	addCommand(items, commandModel(t).Model.Node, "harepost")
-	compat.Keep(t, "commands", items)
+	expected.File(t, "commands.txt", items.String())
 }
 
 // addCommand adds a command at a path such as "harepost deliveries list", with its flags and
-// subcommands. Aliases, including hidden ones, are treated like names.
-func addCommand(items compat.Items, node *kong.Node, path string) {
+// subcommands.
+func addCommand(items expected.Items, node *kong.Node, path string) {
 	items.Add(path)
+	for _, alias := range node.Aliases {
+		items.Add(path, "alias "+alias)
+	}
 	for i, argument := range node.Positional {
 		name := fmt.Sprintf("argument %d", i+1)
 		items.Add(path+" "+name, "value")
@@ -50,20 +53,22 @@ func addCommand(items compat.Items, node *kong.Node, path string) {
 		if path == "harepost bench" && (child.Name == "child" || child.Name == "aged-store") {
 			continue // started by other bench commands only
 		}
-		for _, name := range append(child.Aliases, child.Name) {
-			addCommand(items, child, path+" "+name)
-		}
+		addCommand(items, child, path+" "+child.Name)
 	}
 }
 
-func addFlag(items compat.Items, path string, flag *kong.Flag) {
-	names := append(slices.Clone(flag.Aliases), flag.Name)
+// addFlag adds a flag of the command at a path. Most commands have the same flags for their
+// connection, which are described once.
+func addFlag(items expected.Items, path string, flag *kong.Flag) {
+	name := "--" + flag.Name
 	if flag.Required {
-		items.Add(path, "requires --"+names[0]) // an alias is the older name
+		items.Add(path, "requires "+name)
 	}
-	for _, name := range names {
-		items.Add(path+" --"+name, flagFacts(path, flag)...)
+	if flag.Group != nil && flag.Group.Title == "Connection and output" {
+		items.Add(path, name)
+		path = "connection"
 	}
+	items.Add(path+" "+name, flagFacts(path, flag)...)
 }
 
 func flagFacts(path string, flag *kong.Flag) (facts []string) {
@@ -78,24 +83,23 @@ func flagFacts(path string, flag *kong.Flag) (facts []string) {
 	if flag.Short != 0 {
 		facts = append(facts, "-"+string(flag.Short))
 	}
-	for _, variable := range flag.Envs {
-		facts = append(facts, "$"+variable)
+	for _, alias := range flag.Aliases {
+		facts = append(facts, "alias --"+alias)
+	}
+	// The usual variable is left out: that of the path and the flag, as in HAREPOST_SEND_DATA.
+	usual := strings.NewReplacer(" ", "_", "-", "_").Replace(strings.ToUpper(strings.TrimSuffix(path, " serve") + " " + flag.Name))
+	if variables := strings.Join(flag.Envs, " $"); variables == "" {
+		facts = append(facts, "no variable")
+	} else if variables != usual {
+		facts = append(facts, "$"+variables)
 	}
 	if flag.Enum != "" {
 		for _, word := range flag.EnumSlice() {
 			facts = append(facts, fmt.Sprintf("%q", word))
 		}
 	}
-	if flag.HasDefault && !strings.HasPrefix(path, "harepost bench") && !slices.Contains(tuned, flag.Name) {
+	if flag.HasDefault {
 		facts = append(facts, fmt.Sprintf("default %q", flag.Default))
 	}
 	return facts
-}
-
-// tuned lists the flags of serve whose defaults may change. They affect speed and concurrency, not
-// results.
-var tuned = []string{
-	"breaker-failures", "cluster-entries-in-flight", "cluster-entry-bytes", "dns-lookups-per-second", "election-timeout",
-	"destination-concurrency", "max-account-body-bytes-in-flight", "max-body-bytes-in-flight", "max-concurrent-sends",
-	"max-connections", "max-in-flight", "min-body-bytes-per-second",
 }

@@ -1,7 +1,7 @@
 package e2e
 
-// The corpus of TestCompatRequestsAreAccepted. The releases' lists name its lines, so add lines, but
-// do not change any. A word in braces stands for an object of corpusObjects, or for a value of the scene.
+// The corpus of TestAcceptedRequestsAreAsExpected. A word in braces stands for an object of
+// corpusObjects, or for a value of the scene.
 
 // corpusObjects has the request that creates each object, and the response's field that names it.
 var corpusObjects = map[string]struct{ request, idField string }{

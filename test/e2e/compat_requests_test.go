@@ -12,32 +12,28 @@ import (
 	"testing"
 	"time"
 
-	"github.com/harepost/harepost/test/compat"
+	"github.com/harepost/harepost/api/apitest"
+	"github.com/harepost/harepost/test/expected"
 	"github.com/harepost/harepost/test/must"
 	"github.com/harepost/harepost/test/svixuser"
 )
 
-// The other lists show that a route and its fields still exist. This test shows that the server still
-// accepts the values that a release has accepted, also those that it ignored. A list has one line for
-// each field of each example, with the kinds of values that got a 2xx:
+// The OpenAPI documents show that a route and its fields exist. This test shows which values the
+// server accepts, also those that it ignores. The list has one line for each field of each example,
+// with the kinds of values that got a 2xx:
 //
 //	PATCH /v1/queues/{queue} .name: null, other, own, text
-//
-// The test uses only HTTP, so with HAREPOST_TEST_PROGRAM it can write the list of any release.
-func TestCompatRequestsAreAccepted(t *testing.T) {
+func TestAcceptedRequestsAreAsExpected(t *testing.T) {
 	t.Parallel()
+	native, err := theDocument()
+	must.NoError(t, err)
+	svix, err := apitest.Svix()
+	must.NoError(t, err)
 	c := &corpus{
-		t: t, w: startWorld(t, "--dev"), documented: compat.Items{},
+		t: t, w: startWorld(t, "--dev"), documented: append(native.Inputs(), svix.Inputs()...),
 		target: svixuser.Listen(t, func(http.ResponseWriter, *http.Request) {}),
 	}
-	for _, document := range []string{"/v1/openapi.json", "/api/v1/openapi.json"} {
-		if status, text := c.exchange("GET", document, "", ""); status == http.StatusOK {
-			items, err := compat.API(text)
-			must.NoError(t, err)
-			maps.Copy(c.documented, items)
-		}
-	}
-	accepted := compat.Items{}
+	accepted := expected.Items{}
 	for _, example := range corpusExamples {
 		c.vary(example, accepted)
 	}
@@ -46,7 +42,7 @@ func TestCompatRequestsAreAccepted(t *testing.T) {
 			accepted.Add(request)
 		}
 	}
-	compat.Keep(t, "requests", accepted)
+	expected.File(t, "requests.txt", accepted.String())
 }
 
 // fieldValues are tried in every field, beside the values that stored objects have in it.
@@ -58,8 +54,8 @@ var fieldValues = map[string]any{
 type corpus struct {
 	t          *testing.T
 	w          *world
-	target     string       // the URL of a receiver
-	documented compat.Items // the server's own OpenAPI documents
+	target     string   // the URL of a receiver
+	documented []string // the inputs in the OpenAPI documents
 	scenes     int
 }
 
@@ -70,7 +66,7 @@ func (c *corpus) exchange(method, path, token, body string) (status int, respons
 }
 
 // vary sends the variations of an example, and adds those that are accepted.
-func (c *corpus) vary(example string, accepted compat.Items) {
+func (c *corpus) vary(example string, accepted expected.Items) {
 	at := strings.Index(example, " {")
 	route, body := example[:at], example[at+1:]
 	if _, ok := c.newScene().send(example); !ok {
@@ -109,8 +105,7 @@ var (
 )
 
 // fieldsOf returns the fields that the server knows for a route's kind of object: those of the example,
-// of the stored object, and of the documented requests to its path and to its collection. A field that
-// only a later release knows is left out, because no program can have relied on it.
+// of the stored object, and of the documented requests to its path and to its collection.
 func (c *corpus) fieldsOf(route, example string, stored map[string]any) []string {
 	var given map[string]any
 	must.NoError(c.t, json.Unmarshal([]byte(example), &given))
@@ -122,7 +117,7 @@ func (c *corpus) fieldsOf(route, example string, stored map[string]any) []string
 		}
 	}
 	own := route[strings.Index(route, "/"):]
-	for item := range c.documented {
+	for _, item := range c.documented {
 		if m := documentedField.FindStringSubmatch(item); m != nil {
 			pattern := wordInBraces.ReplaceAllString(m[1], "*")
 			isOwn, _ := path.Match(pattern, own)

@@ -47,7 +47,7 @@ func buildRelease(t testing.TB, version string) string {
 	return path
 }
 
-// ReleasedSource returns the directory of a release's source. It builds nothing.
+// ReleasedSource returns the directory of a release's source; "" is the newest. It builds nothing.
 func ReleasedSource(t testing.TB, version string) string {
 	t.Helper()
 	dir, err := runReleased("--source", version)

@@ -15,9 +15,9 @@ func enterModuleWithoutHistory(t *testing.T) {
 	must.NoError(t, err)
 	dir := t.TempDir()
 	for name, text := range map[string]string{
-		"go.mod":                            "module example.com/m\n",
-		"tools/released.sh":                 string(script),
-		"test/compat/testdata/releases.txt": "0.1.0 1111111\n0.2.0 2222222\n",
+		"go.mod":             "module example.com/m\n",
+		"tools/released.sh":  string(script),
+		"tools/releases.txt": "0.1.0 1111111\n0.2.0 2222222\n",
 	} {
 		path := filepath.Join(dir, name)
 		must.NoError(t, os.MkdirAll(filepath.Dir(path), 0o700))

@@ -38,6 +38,6 @@
 // field. If a base schema in allOf already has a field, only the base schema describes that field.
 //
 // A generated document always agrees with the structs, so it cannot reveal a mistake in them. Such
-// mistakes are caught by the hand-written examples and by test/compat. The tests of package api also
-// validate every real response against the document.
+// mistakes are caught by the hand-written examples and in the document's diff. The tests of package
+// api also validate every real response against the document.
 package openapi

@@ -8,12 +8,12 @@ import (
 	"github.com/harepost/harepost/client"
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/cmd/harepost/internal/remote"
-	"github.com/harepost/harepost/test/compat"
+	"github.com/harepost/harepost/test/expected"
 )
 
 // Other tests check exit statuses by their constants, so they would not notice a changed number.
-func TestCompatExitStatusesAreKept(t *testing.T) {
-	items := compat.Items{}
+func TestExitStatusesAreAsExpected(t *testing.T) {
+	items := expected.Items{}
 	for when, status := range map[string]int{
 		"done":                                exit.OK,
 		"failed, or damage found":             exit.Failed,
@@ -30,5 +30,5 @@ func TestCompatExitStatusesAreKept(t *testing.T) {
 		status := exit.StatusOf(remote.Flags{}.Explain(&client.Error{Status: code}))
 		items.Add(fmt.Sprint("HTTP ", code), fmt.Sprint("status ", status))
 	}
-	compat.Keep(t, "exit-statuses", items)
+	expected.File(t, "exit-statuses.txt", items.String())
 }

@@ -10,12 +10,12 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/harepost/harepost/test/cmdtest"
-	"github.com/harepost/harepost/test/compat"
+	"github.com/harepost/harepost/test/expected"
 )
 
 // A config key counts as supported only if it changes its flag; being parsed is not enough.
-func TestCompatConfigKeysAreKept(t *testing.T) {
-	items := compat.Items{}
+func TestConfigKeysAreAsExpected(t *testing.T) {
+	items := expected.Items{}
 	file := filepath.Join(t.TempDir(), "harepost.conf")
 	for _, flag := range serveFlags(t, file, "") {
 		for _, name := range append(slices.Clone(flag.Aliases), flag.Name) {
@@ -25,7 +25,7 @@ func TestCompatConfigKeysAreKept(t *testing.T) {
 			}
 		}
 	}
-	compat.Keep(t, "config-keys", items)
+	expected.File(t, "config-keys.txt", items.String())
 }
 
 // serveFlags returns the flags of serve after it has read a config file with this

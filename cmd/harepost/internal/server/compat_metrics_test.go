@@ -2,11 +2,9 @@ package server
 
 import (
 	"bytes"
-	"maps"
 	"net/http"
 	"net/http/httptest"
 	"path/filepath"
-	"strings"
 	"testing"
 	"time"
 
@@ -15,19 +13,15 @@ import (
 
 	"github.com/harepost/harepost/bench/harness"
 	"github.com/harepost/harepost/raftstore"
-	"github.com/harepost/harepost/test/compat"
+	"github.com/harepost/harepost/test/expected"
 )
 
-// TestCompatMetricsAreKept checks the names and labels on a server's metrics page. The engine and
+// TestMetricsAreAsExpected checks the names and labels on a server's metrics page. The engine and
 // the scheduled backups have lists of their own, whose conditions need a clock that the test steps.
-func TestCompatMetricsAreKept(t *testing.T) {
-	items := compat.Items{}
+func TestMetricsAreAsExpected(t *testing.T) {
+	items := expected.Items{}
 	items.AddMetrics(metricsPage(t))
-	maps.DeleteFunc(items, func(name string, _ []string) bool { // not every kernel has them
-		return strings.HasPrefix(name, "process_io_") || strings.HasPrefix(name, "process_pressure_") ||
-			strings.HasPrefix(name, "process_cgroup_")
-	})
-	compat.KeepMetrics(t, "metrics", items)
+	expected.File(t, "metrics.txt", items.String())
 }
 
 // metricsPage returns the metrics of a one-node cluster with certificates and traces, followed by

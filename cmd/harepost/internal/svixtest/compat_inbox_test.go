@@ -6,16 +6,16 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/harepost/harepost/test/compat"
+	"github.com/harepost/harepost/test/expected"
 	"github.com/harepost/harepost/test/must"
 	"github.com/harepost/harepost/test/svixuser"
 )
 
-// TestCompatIngestAPIIsKept is TestCompatSvixAPIIsKept for the routes below /ingest/api/v1.
-func TestCompatIngestAPIIsKept(t *testing.T) {
+// TestIngestAPIIsAsExpected lists what the routes below /ingest/api/v1 do, which have no document.
+func TestIngestAPIIsAsExpected(t *testing.T) {
 	s, _ := serve(t, svixuser.Retries("1h"))
-	o := &observer{t: t, server: s, target: svixuser.UnusedURL, items: compat.Items{}}
-	o.samples = compat.Samples{Opaque: opaqueFields, Enums: []string{"type"}}
+	o := &observer{t: t, server: s, target: svixuser.UnusedURL, items: expected.Items{}}
+	o.samples = expected.Samples{Opaque: opaqueFields, Enums: []string{"type"}}
 	o.stored = []*scene{o.newScene(), o.newScene()}
 	o.stored[0].full = true
 	for _, stored := range o.stored {
@@ -25,7 +25,7 @@ func TestCompatIngestAPIIsKept(t *testing.T) {
 		o.observeRoute(r)
 	}
 	o.items.AddSamples(&o.samples)
-	compat.Keep(t, "ingest-api", o.items)
+	expected.File(t, "ingest-api.txt", o.items.String())
 }
 
 // sourceTypes are the types of a source that has a secret.
@@ -57,7 +57,7 @@ func ingestRoutes() []route {
 		{name: "POST" + source + "/dashboard", bodies: []string{`{"expiry":3600,"readOnly":true}`, ``}},
 	}
 	belowSource := strings.NewReplacer(" /app/{app}", source, "{endpoint}", "{forward}")
-	for _, r := range compatRoutes() {
+	for _, r := range svixRoutes() {
 		if endpointOfSource.MatchString(r.name) {
 			r.name = belowSource.Replace(r.name)
 			routes = append(routes, r)
@@ -66,13 +66,13 @@ func ingestRoutes() []route {
 	return routes
 }
 
-// TestCompatInboxURLsAreKept lists the responses to each form of an inbox's public URL. The test of
+// TestInboxURLsAreAsExpected lists the responses to each form of an inbox's public URL. The test of
 // a release's data calls the URLs that the release has issued.
 //
 //	POST /in/{token}/: signed 200, signed has X-Harepost-Message, unsigned 401
-func TestCompatInboxURLsAreKept(t *testing.T) {
+func TestInboxURLsAreAsExpected(t *testing.T) {
 	s, _ := serve(t)
-	scene, items := newScene(s, svixuser.UnusedURL), compat.Items{}
+	scene, items := newScene(s, svixuser.UnusedURL), expected.Items{}
 	const body = `{"action":"opened"}`
 	call := func(item, label string, public svixuser.Resource, method, suffix string, headers ...string) {
 		res, err := public.Try(method, suffix, body, headers...)
@@ -102,5 +102,5 @@ func TestCompatInboxURLsAreKept(t *testing.T) {
 	call("POST "+path, "just replaced", public, "POST", "", signed...)
 	scene.call("DELETE", "/source/{source}", "")
 	call("POST "+path, "deleted", public, "POST", "", signed...)
-	compat.Keep(t, "inbox-urls", items)
+	expected.File(t, "inbox-urls.txt", items.String())
 }

@@ -6,7 +6,7 @@ import (
 	"github.com/harepost/harepost/test/svixuser"
 )
 
-// A route is one operation of /api/v1 with examples of its requests. TestCompatSvixAPIIsKept holds
+// A route is one operation of /api/v1 with examples of its requests. An observer sees
 // only the fields and parameters that are in an example, so add new ones here.
 //
 // A word in braces stands for an object's id or for a time; see scene.value.
@@ -74,7 +74,7 @@ func eventTypeBodies(more string) []string {
 	}
 }
 
-func compatRoutes() []route {
+func svixRoutes() []route {
 	const (
 		app         = " /app/{app}"
 		endpoint    = app + "/endpoint/{endpoint}"

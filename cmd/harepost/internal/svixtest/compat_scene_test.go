@@ -12,7 +12,7 @@ import (
 )
 
 // A scene is an organization with one object of each kind. It creates an object when a request first
-// names it. It checks only the OpenAPI document, so that a change to both is reported as a break.
+// names it. It checks responses only against the OpenAPI document.
 type scene struct {
 	server *testServer
 	org    svixuser.Resource

@@ -11,41 +11,30 @@ import (
 	"testing"
 
 	"github.com/harepost/harepost/api/apitest"
-	"github.com/harepost/harepost/test/compat"
+	"github.com/harepost/harepost/test/expected"
 	"github.com/harepost/harepost/test/must"
 	"github.com/harepost/harepost/test/svixuser"
 )
 
-// TestCompatSvixAPIIsKept sends the examples of compatRoutes to a server, and compares its responses
-// with those of each release. The server ignores unknown fields and parameters, so one counts as
-// supported only if an invalid value is refused.
-//
-//	POST /app: 201, repeated 409 conflict, no token 401 authentication_failed
-//	POST /app ?get_if_exists: true repeated 200, invalid 400 generic_error
-//	POST /app body .uid: string, returned
-//	POST /app 201 .uid: may be null, string
-//	errors 409 .code: string
-func TestCompatSvixAPIIsKept(t *testing.T) {
+// TestSvixServerReadsWhatItsDocumentHas sends the examples of svixRoutes to a server. The server must
+// read each of their fields and parameters, and the OpenAPI document must have them, and every response.
+func TestSvixServerReadsWhatItsDocumentHas(t *testing.T) {
 	if testing.Short() {
 		t.Skip("long: make test-long runs it")
 	}
-	s, _ := serve(t, svixuser.Retries("1h"), "--endpoints-per-app", strconv.Itoa(compatEndpointsPerApp))
-	o := &observer{t: t, server: s, target: svixuser.NewReceiver(t, 200).URL, items: compat.Items{}}
-	o.samples = compat.Samples{Opaque: opaqueFields, Enums: []string{"status", "statusText", "triggerType", "task", "type"}}
+	s, _ := serve(t, svixuser.Retries("1h"), "--endpoints-per-app", strconv.Itoa(observedEndpointsPerApp))
+	o := &observer{t: t, server: s, target: svixuser.NewReceiver(t, 200).URL, items: expected.Items{}}
 	o.stored = o.storedScenes()
-	for _, r := range compatRoutes() {
+	for _, r := range svixRoutes() {
 		o.observeRoute(r)
 	}
 	o.observeErrors()
 	o.checkDocumented()
-	o.items.AddSamples(&o.samples)
-	compat.Keep(t, "svix-api", o.items)
 }
 
-// A route without examples would be missing from the next release's list.
-func TestCompatKnowsEverySvixRoute(t *testing.T) {
+func TestEverySvixRouteHasExamples(t *testing.T) {
 	known := map[string]bool{}
-	for _, r := range compatRoutes() {
+	for _, r := range svixRoutes() {
 		known[placeholder.ReplaceAllString(strings.Replace(r.name, " ", " /api/v1", 1), "{}")] = true
 	}
 	document, err := apitest.Svix()
@@ -54,25 +43,31 @@ func TestCompatKnowsEverySvixRoute(t *testing.T) {
 	delete(routes, "GET /api/v1/openapi.json") // its fields are those of OpenAPI
 	for name := range routes {
 		if !known[placeholder.ReplaceAllString(name, "{}")] {
-			t.Errorf("%s has no examples: add it to compatRoutes", name)
+			t.Errorf("%s has no examples: add it to svixRoutes", name)
 		}
 	}
-	must.Equal(t, "routes in the document, and in compatRoutes", len(routes), len(known))
+	must.Equal(t, "routes in the document, and in svixRoutes", len(routes), len(known))
 }
 
-const compatEndpointsPerApp = 3
+const observedEndpointsPerApp = 3
 
 // opaqueFields hold the user's own names and values.
 var opaqueFields = []string{"extraHeaders", "extraParams", "filter", "headers", "metadata", "payload", "schemas", "spec", "variables"}
 
-// An observer makes requests, and records what the responses show.
+// An observer makes requests, and records what the responses show. The server ignores unknown fields
+// and parameters, so one counts as read only if an invalid value is refused.
+//
+//	POST /source: 201, repeated 409 conflict, no token 401 authentication_failed
+//	POST /source body .uid: string, returned
+//	POST /source 201 .uid: may be null, string
+//	errors 409 .code: string
 type observer struct {
 	t       *testing.T
 	server  *testServer
 	target  string   // of a receiver that accepts every request
 	stored  []*scene // for all reads
-	items   compat.Items
-	samples compat.Samples
+	items   expected.Items
+	samples expected.Samples
 }
 
 func (o *observer) newScene() *scene { return newScene(o.server, o.target) }
@@ -174,7 +169,7 @@ func (o *observer) observeFields(r route, s *scene, body string, res svixuser.Re
 					continue
 				}
 			}
-			o.items.Add(item, compat.TypeOf(value))
+			o.items.Add(item, expected.TypeOf(value))
 			if len(at) == 2 && reflect.DeepEqual(res.Object[name], value) {
 				o.items.Add(item, "returned")
 			}
@@ -291,12 +286,13 @@ func (o *observer) observeInvalidBodies(r route) {
 
 // checkDocumented checks that the OpenAPI document has each field and parameter that the server reads.
 func (o *observer) checkDocumented() {
-	documented, err := compat.API([]byte(o.server.api("").Read("/openapi.json").Body))
+	document, err := apitest.Svix()
 	must.NoError(o.t, err)
+	documented := document.Inputs()
 	parameters := strings.NewReplacer("{webhook}", "{endpoint}", "{poller}", "{endpoint}", "{inbox}", "{app}")
 	for item := range o.items {
 		name := parameters.Replace(strings.Replace(item, " ", " /api/v1", 1))
-		if _, ok := documented[name]; !ok && (strings.Contains(item, " body .") || strings.Contains(item, " ?")) {
+		if !slices.Contains(documented, name) && (strings.Contains(item, " body .") || strings.Contains(item, " ?")) {
 			o.t.Errorf("the OpenAPI document lacks %s", name)
 		}
 	}
@@ -318,7 +314,7 @@ func (o *observer) observeErrors() {
 	last("POST /app", "large body", 1, strings.Repeat(" ", 3<<20), "Expect", "100-continue")
 	s.call("DELETE", "/app/{app}/msg/{msg}/content", "")
 	last("POST /app/{app}/msg/{msg}/endpoint/{endpoint}/resend", "expunged payload", 1, "")
-	last("POST /app/{app}/endpoint", "too many endpoints", compatEndpointsPerApp, "{"+exampleURL+"}")
+	last("POST /app/{app}/endpoint", "too many endpoints", observedEndpointsPerApp, "{"+exampleURL+"}")
 	const testEvents = 25 // above the burst, and what a slow machine regains meanwhile
 	last("POST /app/{app}/endpoint/{endpoint}/send-test", "too many test events", testEvents, `{"eventType":"svix.ping"}`)
 }

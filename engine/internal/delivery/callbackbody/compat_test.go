@@ -4,12 +4,12 @@ import (
 	"reflect"
 	"testing"
 
-	"github.com/harepost/harepost/test/compat"
+	"github.com/harepost/harepost/test/expected"
 )
 
-func TestCompatCallbacksAreKept(t *testing.T) {
-	items := compat.Items{}
+func TestCallbacksAreAsExpected(t *testing.T) {
+	items := expected.Items{}
 	items.AddJSON("callback of /v1", reflect.TypeFor[nativeJSON]())
 	items.AddJSON("callback of /v2", reflect.TypeFor[qstashJSON]())
-	compat.Keep(t, "callbacks", items)
+	expected.File(t, "callbacks.txt", items.String())
 }

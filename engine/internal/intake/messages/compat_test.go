@@ -4,11 +4,11 @@ import (
 	"reflect"
 	"testing"
 
-	"github.com/harepost/harepost/test/compat"
+	"github.com/harepost/harepost/test/expected"
 )
 
-func TestCompatOperationalWebhooksAreKept(t *testing.T) {
-	items := compat.Items{}
+func TestOperationalWebhooksAreAsExpected(t *testing.T) {
+	items := expected.Items{}
 	items.AddJSON("webhook", reflect.TypeFor[event]())
-	compat.Keep(t, "operational-webhooks", items)
+	expected.File(t, "operational-webhooks.txt", items.String())
 }

@@ -4,11 +4,11 @@ import (
 	"reflect"
 	"testing"
 
-	"github.com/harepost/harepost/test/compat"
+	"github.com/harepost/harepost/test/expected"
 )
 
-func TestCompatOperatorEventsAreKept(t *testing.T) {
-	items := compat.Items{}
+func TestOperatorEventsAreAsExpected(t *testing.T) {
+	items := expected.Items{}
 	items.AddJSON("event", reflect.TypeFor[event]())
-	compat.Keep(t, "operator-events", items)
+	expected.File(t, "operator-events.txt", items.String())
 }
