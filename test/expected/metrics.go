@@ -12,7 +12,8 @@ var (
 
 // openLabels have values that depend on the traffic, the machine, or the routes.
 var openLabels = []string{
-	"account", "application", "code", "console_url", "customer", "destination", "holder", "le", "node", "queue", "route", "source", "url",
+	"account", "application", "code", "console_url", "customer", "destination", "holder", "le", "node", "origin", "queue", "route",
+	"source", "url", "version",
 }
 
 // AddMetrics adds Harepost's own metrics on a Prometheus text page, with their labels and fixed label
