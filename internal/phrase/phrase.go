@@ -4,9 +4,10 @@ package phrase
 import (
 	"fmt"
 	"regexp"
-	"strconv"
 	"strings"
 	"time"
+
+	"github.com/dustin/go-humanize"
 )
 
 // Duration formats d with about three digits and one unit.
@@ -27,30 +28,10 @@ func Duration(d time.Duration) string {
 }
 
 // Bytes formats a size in binary units.
-func Bytes(n int64) string {
-	switch {
-	case n < 1<<10:
-		return fmt.Sprintf("%d B", n)
-	case n < 1<<20:
-		return fmt.Sprintf("%.1f KiB", float64(n)/(1<<10))
-	case n < 1<<30:
-		return fmt.Sprintf("%.1f MiB", float64(n)/(1<<20))
-	}
-	return fmt.Sprintf("%.1f GiB", float64(n)/(1<<30))
-}
+func Bytes(n int64) string { return humanize.IBytes(uint64(max(n, 0))) }
 
 // Count formats n with thousands separators.
-func Count(n int64) string {
-	digits := strconv.FormatInt(n, 10)
-	sign := ""
-	if n < 0 {
-		sign, digits = "-", digits[1:]
-	}
-	for i := len(digits) - 3; i > 0; i -= 3 {
-		digits = digits[:i] + "," + digits[i:]
-	}
-	return sign + digits
-}
+func Count(n int64) string { return humanize.Comma(n) }
 
 // Plural formats n with the singular or plural form of the words that follow it.
 func Plural[N int | int64 | uint64](n N, one, many string) string {

@@ -29,7 +29,7 @@ func TestDurationAndSizeFormatting(t *testing.T) {
 	b(0, "0 B")
 	b(1023, "1023 B")
 	b(1536, "1.5 KiB")
-	b(64<<20, "64.0 MiB")
+	b(64<<20, "64 MiB")
 	b(3<<29, "1.5 GiB")
 }
 
