@@ -1,7 +1,6 @@
 package api
 
 import (
-	"encoding/binary"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -10,9 +9,9 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"unicode/utf16"
 
 	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/test/cmdtest"
 )
 
 // batchOf joins sends as an array or as lines.
@@ -202,15 +201,17 @@ func TestBatchOverTheRateLimit(t *testing.T) {
 }
 
 // An NDJSON batch may also be a concatenation of files, each with its own byte order mark.
-func TestBatchAcceptsEveryEncodingAndHalfSurrogatePair(t *testing.T) {
+func TestBatchAcceptsByteOrderMarkAndHalfSurrogatePair(t *testing.T) {
 	t.Parallel()
 	s := startServer(t, Options{Dev: true}, nil)
 	key := s.account()
 	send := `{"target":"http://localhost:9999/","delay_ms":3600000,"body":{"text":"é \ud83d"}}`
 	for _, ndjson := range []bool{false, true} {
 		text, headers := batchOf(ndjson, send, "7", send)
-		forms := inEveryEncoding(text)
-		forms["UTF-8"] = text
+		for _, wide := range []string{cmdtest.UTF16(text), cmdtest.UTF16(text)[2:]} {
+			s.do("POST", "/v1/send/batch", key, wide, headers...).wantParts(400, "in UTF-16; send it in UTF-8")
+		}
+		forms := map[string]string{"UTF-8": text, "UTF-8 with a mark": "\ufeff" + text}
 		if ndjson {
 			forms["joined"] = "\xef\xbb\xbf" + send + "\n7\n\xef\xbb\xbf" + send
 		}
@@ -226,13 +227,4 @@ func TestBatchAcceptsEveryEncodingAndHalfSurrogatePair(t *testing.T) {
 			}
 		}
 	}
-}
-
-// inEveryEncoding returns a request in every encoding in which a file may hold it.
-func inEveryEncoding(text string) map[string]string {
-	little, big := []byte{0xff, 0xfe}, []byte{0xfe, 0xff}
-	for _, c := range utf16.Encode([]rune(text)) {
-		little, big = binary.LittleEndian.AppendUint16(little, c), binary.BigEndian.AppendUint16(big, c)
-	}
-	return map[string]string{"UTF-8 with a mark": "\xef\xbb\xbf" + text, "little-endian UTF-16": string(little), "big-endian UTF-16": string(big)}
 }

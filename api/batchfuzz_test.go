@@ -9,6 +9,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/valyala/fasthttp"
 
+	"github.com/harepost/harepost/api/internal/jsondec"
 	"github.com/harepost/harepost/api/internal/sendreq"
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/internal/textfile"
@@ -57,9 +58,9 @@ func FuzzSendBatch(f *testing.F) {
 				ctx.Request.SetBody(item)
 			}
 		}
-		body := string(textfile.UTF8(ctx.Request.Body()))
-		if !strings.Contains(body, valid) { // the first item has made it UTF-16
-			clear(taken)
+		body := string(jsondec.TrimMark(ctx.Request.Body()))
+		if textfile.IsUTF16([]byte(body)) {
+			return // the whole request is refused
 		}
 		if lines && sendreq.IsArray([]byte(body)) {
 			return // it is read as an array, which the other inputs cover

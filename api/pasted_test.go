@@ -20,7 +20,7 @@ func TestPastedEndpointIsDelivered(t *testing.T) {
 	s := startShop(t)
 	const secret = "whsec_Q+/xMjM0NTY3ODkwYWJjZGVmZ2hpamtsbW5vcHFyc3Q="
 	path := "/my%20hook?off=50%&" + strings.Repeat("a", 8000)
-	pasted := "<http://me@corp.test:p%w@" + s.receiver.authority() + strings.Replace(path, "%20", " ", 1) + `#top|hook>\u200b\n`
+	pasted := "http://me@corp.test:p%w@" + s.receiver.authority() + strings.Replace(path, "%20", " ", 1) + `#top\u200b\n`
 	s.do("PATCH", erpPath, s.key, `{"url":"`+pasted+`"}`).wantParts(200, `"http://me%40corp.test:p%25w@`+s.receiver.authority()+"/my%20hook")
 	s.do("GET", erpPath, s.customerToken(`["ViewBase"]`), "").wantParts(200, `"http://***@`+s.receiver.authority()+"/my%20hook")
 	s.do("PUT", erpPath+"/headers", s.key, `{"headers":{" X-Team\u00a0":"abc \r\n","X-Gone":"1"}}`).want(204)
@@ -35,6 +35,7 @@ func TestPastedEndpointIsDelivered(t *testing.T) {
 		t.Errorf("the receiver got %.40s with %v", got.path, got.header)
 	}
 
+	s.do("PATCH", erpPath, s.key, `{"url":"<`+s.receiver.url+`|hook>"}`).wantParts(422, "at position 1: give the URL alone")
 	s.do("PATCH", erpPath, s.key, `{"url":"`+s.receiver.url+path+strings.Repeat("a", 200)+`"}`).wantParts(422, "8192")
 	s.do("POST", "/api/v1/operational-webhook/endpoint", s.key, `{"url":" `+s.receiver.url+`/50%off#a"}`).wantParts(201, `/50%off"`)
 }
@@ -51,7 +52,7 @@ func TestPastedSendKeepsRefusalsOfContract(t *testing.T) {
 	t.Parallel()
 	s := startShop(t)
 	key := s.account()
-	send := `{"target":" “` + s.receiver.url + `/a b”\n","headers":{"X-Team":"abc\u200b "},"not_before":"2020-01-01 00:00:00+00"}`
+	send := `{"target":" ` + s.receiver.url + `/a b\n","headers":{"X-Team":"abc\u200b "},"not_before":"2020-01-01 00:00:00+00"}`
 	s.wantAccepted("POST", "/v1/send", send)
 	s.wantAccepted("POST", "/v1/send/batch", "["+send+"]")
 	for range 2 {
@@ -62,10 +63,10 @@ func TestPastedSendKeepsRefusalsOfContract(t *testing.T) {
 	target := `{"target":"` + s.receiver.url
 	s.do("POST", "/v1/send", key, target+`/#a"}`).wantParts(400, `"invalid target: it has a fragment"`, "at position")
 	s.do("POST", "/v1/send", s.key, `{"target":"http://u@`+s.receiver.authority()+`/#a"}`).wantParts(400, "fragment")
-	s.do("POST", "/v1/send", key, `{"target":"<http://a@b:c@`+s.receiver.authority()+`>"}`).wantParts(400, "user name or password")
+	s.do("POST", "/v1/send", key, `{"target":"http://a@b:c@`+s.receiver.authority()+`"}`).wantParts(400, "user name or password")
 	s.do("POST", "/v1/send", key, target+"/"+strings.Repeat("a", 2048)+`"}`).wantParts(400, "2048")
-	s.do("POST", "/v1/send", key, target+`","headers":{"X-A\u00a0":"1"}}`).wantParts(400, "no-break space (U+00A0) at position 4")
-	s.do("POST", "/v1/send", key, target+`","headers":{"X-A":"1\n"}}`).wantParts(400, "line break at position 2")
+	s.do("POST", "/v1/send", key, target+`","headers":{"X-A\u00a0":"1"}}`).wantParts(400, `X-A\\u00a0`, "is not a legal header name")
+	s.do("POST", "/v1/send", key, target+`","headers":{"X-A":"1\n"}}`).wantParts(400, "headers.X-A", "line break")
 	s.do("POST", "/v1/send", key, target+`","not_before":1577836800}`).want(400)
 }
 
@@ -84,15 +85,17 @@ func TestTimesOfOtherSystemsAreRead(t *testing.T) {
 	s.do("POST", erpPath+"/recover", s.key, `{"since":"2026-06-10"}`).wantParts(422, "add T00:00:00Z")
 }
 
-func TestPastedKeyIsAccepted(t *testing.T) {
+func TestRefusalOfPastedKeyNamesTheCause(t *testing.T) {
 	t.Parallel()
 	s := startShop(t)
-	for _, key := range []string{"Bearer " + s.key, `"` + s.key + `"`, "\u200b" + s.key + "\u00a0"} {
-		s.do("GET", "/v1/deliveries", key, "").want(200)
-		s.do("GET", shopPath, key, "").want(200)
+	for key, want := range map[string]string{"Bearer " + s.key: "itself begins with", `"` + s.key + `"`: "has quotes", s.key + "\u00a0": "invisible character"} {
+		for _, path := range []string{"/v1/deliveries", "/v1/accounts", shopPath, "/v2/schedules"} {
+			s.do("GET", path, key, "").wantParts(401, want)
+		}
+		s.do("POST", "/v1/send", key, `{"target":"`+s.receiver.url+`"}`).wantParts(401, want)
 	}
 	s.do("POST", "/v1/domains", s.key, `{"domain":" example.com\u200e\n"}`).wantParts(201, `"example.com"`)
-	s.signIn("Bearer " + s.key)
+	s.do("POST", "/v1/session", "", signInBody("Bearer "+s.key)).wantParts(401, "itself begins with")
 
 	// Quotes can be a part of the admin token.
 	s.SetAdminToken(`"quoted-admin-token"`)

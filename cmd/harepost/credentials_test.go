@@ -6,6 +6,7 @@ import (
 	"crypto/rsa"
 	"crypto/sha256"
 	"crypto/x509"
+	"encoding/base64"
 	"encoding/pem"
 	"fmt"
 	"io"
@@ -81,6 +82,10 @@ func TestCertificatesAreReadAsTheyWereSaved(t *testing.T) {
 		s.run(set+" --cert "+file(text), exit.OK, fingerprints[0])
 	}
 	t.Setenv("HAREPOST_CREDENTIALS_SET_KEY", strings.ReplaceAll(string(key), "\n", `\n`))
+	s.run(set+" --cert "+file(string(cert)), exit.Usage, "--key has a BEGIN or END marker in line 1", "line ends")
+	t.Setenv("HAREPOST_CREDENTIALS_SET_KEY", base64.StdEncoding.EncodeToString(key))
+	s.run(set+" --cert "+file(string(cert)), exit.Usage, "not encoded in base64")
+	t.Setenv("HAREPOST_CREDENTIALS_SET_KEY", string(key))
 	s.run(set+" --cert "+file(string(leaf.Bytes))+" --ca "+file(string(authority.Cert.Raw)), exit.OK, fingerprints...)
 
 	both := file(string(cert) + string(key))

@@ -230,8 +230,12 @@ func TestSyncKeepsTheSettingsOfAssertions(t *testing.T) {
 	w.run("credentials set bank"+set+" --auth-method tls_client_auth --cert "+cmdtest.TempFile(t, string(cert)+string(key)), exit.OK, "tls_client_auth")
 
 	w.sync("--yes", exit.Failed, "add oauth.jwt_params.secret_base64", "add mtls.identity")
-	w.sync("--yes --secrets "+cmdtest.TempFile(t, fmt.Sprintf(`{"live": {"credentials": {"entra": {"oauth": {"jwt_params": {"secret_base64": %q}}},
-		"bank": {"mtls": {"identity": %q}}}}}`, key, strings.ReplaceAll(string(cert)+string(key), "\n", " "))), exit.OK)
+	withIdentity := func(text string) string {
+		return "--yes --secrets " + cmdtest.TempFile(t, fmt.Sprintf(`{"live": {"credentials": {"entra": {"oauth": {"jwt_params": {"secret_base64": %q}}},
+			"bank": {"mtls": {"identity": %q}}}}}`, key, text))
+	}
+	w.sync(withIdentity(strings.ReplaceAll(string(cert)+string(key), "\n", " ")), exit.Failed, "mtls.identity as valid PEM", "line ends")
+	w.sync(withIdentity(string(cert)+string(key)), exit.OK)
 	w.run("credentials get entra --account-id live"+w.there, exit.OK, shown...)
 	w.run("credentials get bank --account-id live"+w.there, exit.OK, "tls_client_auth")
 	w.sync("", exit.OK)

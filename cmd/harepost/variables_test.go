@@ -182,7 +182,7 @@ func TestOnlyTheVariablesThatACommandUsesAreReported(t *testing.T) {
 func TestWrongVariableShowsNoSecret(t *testing.T) {
 	for name, text := range map[string]string{
 		"HAREPOST_EGRESS_PROXY":  `"http://user:hush@127.0.0.1:1`,
-		"HAREPOST_EVENTS_URL":    `"https://example.com/hush?a=1&amp;b=2"`,
+		"HAREPOST_EVENTS_URL":    `"https://example.com/hush?a=1&b=2`,
 		"HAREPOST_EVENTS_SECRET": `whsec_hush"`,
 		"HAREPOST_BACKUP_TO":     `"s3://key:hush@bucket`,
 	} {

@@ -83,9 +83,13 @@ func ParseKeyring(text []byte) (*Keyring, error) {
 	if len(text) > maxKeyFile {
 		return nil, fmt.Errorf("the file is longer than %d bytes", maxKeyFile)
 	}
+	text, err := textfile.UTF8(text)
+	if err != nil {
+		return nil, fmt.Errorf("the file %w", err)
+	}
 	k := &Keyring{keys: make(map[string]cipher.AEAD)}
 	number := 0
-	text = bytes.ReplaceAll(textfile.UTF8(text), []byte("\r\n"), []byte("\n"))
+	text = bytes.ReplaceAll(text, []byte("\r\n"), []byte("\n"))
 	for line := range bytes.Lines(bytes.ReplaceAll(text, []byte("\r"), []byte("\n"))) {
 		number++
 		s := strings.TrimSpace(string(line))

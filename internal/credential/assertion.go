@@ -72,10 +72,13 @@ func (o *OAuth) setJWT(in *JWTInput) error {
 	return cmp.Or(o.setSigner(key, in.SigningAlgorithm), o.JWT.setThumbprints(in, key, b))
 }
 
-// decodeSigningKey is decodePEM, which also takes the base64 of a key in DER.
+// decodeSigningKey is decodePEM, which also takes the base64 of PEM, or of a key in DER.
 func decodeSigningKey(text string) (bundle, error) {
-	if key := parseKey(decodeBase64(text)); key != nil {
-		return bundle{keys: []crypto.Signer{key}}, nil
+	if decoded := decodeBase64(text); len(decoded) > 0 && !strings.Contains(text, "-----") {
+		if key := parseKey(decoded); key != nil {
+			return bundle{keys: []crypto.Signer{key}}, nil
+		}
+		text = string(decoded)
 	}
 	if strings.HasPrefix(pasted.Trim(text), "{") && strings.Contains(text, `"kty"`) {
 		return bundle{}, invalid(keyField, "is a JSON Web Key: give the private key as PEM")

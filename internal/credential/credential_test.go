@@ -62,7 +62,7 @@ func TestNewOAuthNamesTheField(t *testing.T) {
 			in.AuthMethod, in.ClientSecret, in.TokenURL = CertificateOnly, "", "http://a.example"
 		},
 		"secret_base64 is required": func(in *OAuthInput) { in.AuthMethod = SignedJWT },
-		"secret_base64 must be PEM": func(in *OAuthInput) { in.AuthMethod, in.JWTParams = SignedJWT, &JWTInput{SecretBase64: "hush"} },
+		"secret_base64 has no PEM":  func(in *OAuthInput) { in.AuthMethod, in.JWTParams = SignedJWT, &JWTInput{SecretBase64: "hush"} },
 	} {
 		in := OAuthInput{TokenURL: "https://a.example/token", ClientID: "a", ClientSecret: "hush"}
 		change(&in)
@@ -84,13 +84,12 @@ func newPair(t *testing.T, days int, usages ...x509.ExtKeyUsage) (cert, key stri
 	return string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})), string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: secret}))
 }
 
-func TestIdentityWorksAsItIsSavedOrPasted(t *testing.T) {
+func TestIdentityWorksAsItIsSaved(t *testing.T) {
 	cert, key := newPair(t, 90)
 	intermediate, _ := newPair(t, 60)
 	whole := intermediate + key + cert
 	for how, text := range map[string]string{
-		"in any order": whole, "from Windows": "\ufeff" + strings.ReplaceAll(whole, "\n", "\r\n"), "indented": strings.ReplaceAll(whole, "\n", "\n    "),
-		"escaped": strings.ReplaceAll(whole, "\n", `\n`), "joined": strings.ReplaceAll(whole, "-\n-", "--"), "from pkcs12": "Bag Attributes\n  localKeyID: 01\n" + whole,
+		"in any order": whole, "from Windows": "\ufeff" + strings.ReplaceAll(whole, "\n", "\r\n"), "from pkcs12": "Bag Attributes\n  localKeyID: 01\n" + whole,
 	} {
 		got, err := NewTLS(&TLSInput{Identity: text}, Origins{"https://a.example"}, false, now)
 		if err != nil || len(got.Chain) != 2 || !got.Certificate().Leaf.NotAfter.Equal(now.AddDate(0, 0, 90)) || !got.ExpiresAt.Equal(now.AddDate(0, 0, 60)) {

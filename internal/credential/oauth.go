@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"golang.org/x/net/http/httpguts"
+
 	"github.com/harepost/harepost/internal/pasted"
 	"github.com/harepost/harepost/internal/targeturl"
 )
@@ -197,7 +199,7 @@ func checkParam(name, _ string) string {
 }
 
 func checkHeader(name, value string) string {
-	if err := cmp.Or(pasted.CheckHeaderName(name), pasted.CheckHeaderValue(value)); err != nil {
+	if !httpguts.ValidHeaderFieldName(name) || !httpguts.ValidHeaderFieldValue(value) {
 		return "it is not a legal header"
 	}
 	if slices.Contains([]string{"authorization", "content-type", "content-length", "host", "accept-encoding"}, strings.ToLower(name)) {

@@ -23,12 +23,15 @@ var lockedKey = regexp.MustCompile(`-----BEGIN ENCRYPTED|Proc-Type:\s*4,\s*ENCRY
 // besideKeys are the blocks that tools write beside a key, and that add nothing to it.
 var besideKeys = []string{"EC PARAMETERS", "DH PARAMETERS", "PUBLIC KEY", "RSA PUBLIC KEY", "CERTIFICATE REQUEST", "NEW CERTIFICATE REQUEST"}
 
-// decodePEM reads a text as it was saved or pasted. It names each block that it cannot use.
+// decodePEM reads the certificates and keys of a text. It names each block that it cannot use.
 func decodePEM(field, text string) (b bundle, err error) {
 	if err := checkSize(field, len(text), MaxPEMBytes); err != nil {
 		return b, err
 	}
-	normal := textfile.PEM([]byte(text))
+	normal, err := textfile.PEM([]byte(text))
+	if err != nil {
+		return b, invalid(field, "%v", err)
+	}
 	if lockedKey.Match(normal) {
 		return b, invalid(field, "has a private key with a password: remove that with openssl pkey -in FILE")
 	}
@@ -41,10 +44,8 @@ func decodePEM(field, text string) (b bundle, err error) {
 			return b, err
 		}
 	}
-	switch begun := strings.Count(string(normal), "-----BEGIN"); {
-	case begun == 0:
-		return b, invalid(field, "must be PEM text, with lines such as -----BEGIN CERTIFICATE-----: convert a .p12 or .pfx file with openssl pkcs12 -nodes -in FILE")
-	case begun > blocks:
+	switch {
+	case blocks == 0 || strings.Count(string(normal), "-----BEGIN") > blocks:
 		return b, invalid(field, "has a PEM block that is cut short or changed, so copy it again")
 	case len(b.certs)+len(b.keys) == 0:
 		return b, invalid(field, "has only a block of the type %s, which is neither a certificate nor a private key", unused)

@@ -2,7 +2,6 @@ package credential
 
 import (
 	"encoding/base64"
-	"encoding/json"
 	"encoding/pem"
 	"fmt"
 	"os"
@@ -24,20 +23,12 @@ func made(t *testing.T, names ...string) (text string) {
 
 func inBase64(text string) string { return base64.StdEncoding.EncodeToString([]byte(text)) }
 
-// pastedForms returns a PEM text as variables, JSON, form fields and Kubernetes pass it on.
-func pastedForms(text string) map[string]string {
-	quoted, _ := json.Marshal(text)
-	forms := map[string]string{
-		"as written": text, "quoted": string(quoted), "from PHP": strings.ReplaceAll(string(quoted), "/", `\/`),
-		"from .NET": strings.ReplaceAll(string(quoted), "+", `\u002B`), "base64": inBase64(text),
-		"base64url": base64.RawURLEncoding.EncodeToString([]byte(text)), "base64 from Windows": inBase64("\ufeff" + strings.ReplaceAll(text, "\n", "\r\n")),
-		"wrapped base64":      inBase64(text)[:76] + "\r\n" + inBase64(text)[76:] + "\n",
-		"a word on each line": strings.ReplaceAll(text, " ", "\n"),
+// savedForms returns a PEM text as editors save it.
+func savedForms(text string) map[string]string {
+	return map[string]string{
+		"as written": text, "from Windows": "\ufeff" + strings.ReplaceAll(text, "\n", "\r\n"), "CR": strings.ReplaceAll(text, "\n", "\r"),
+		"no last line end": strings.TrimSpace(text), "blanks at line ends": strings.ReplaceAll(text, "\n", " \n"),
 	}
-	for _, end := range []string{" ", "  ", "\t", "\u00a0", "", `\n`, `\r\n`, `\\n`, `\\r\\n`} {
-		forms[fmt.Sprintf("line ends as %q", end)] = strings.ReplaceAll(text, "\n", end)
-	}
-	return forms
 }
 
 func subjects(ders []string) (text string) {
@@ -56,16 +47,15 @@ func TestEveryFormOfPEMGivesTheWholeChain(t *testing.T) {
 		"a p7b as Windows labels it": strings.ReplaceAll(made(t, "client.key", "chain.p7b"), "PKCS7", "CERTIFICATE"),
 		"a trusted certificate":      made(t, "client.key", "trusted.crt", "chain.p7b"),
 	} {
-		for form, text := range pastedForms(text) {
+		for form, text := range savedForms(text) {
 			got, err := NewTLS(&TLSInput{Identity: text}, nil, false, now)
 			if err != nil || subjects(got.Chain) != chain {
 				t.Errorf("%s, %s: %v", what, form, err)
 			}
 		}
 	}
-	cas := pastedForms(made(t, "chain.p7b"))
-	cas["DER"], cas["base64 of DER"] = made(t, "chain-der.p7b"), inBase64(made(t, "chain-der.p7b"))
-	cas["joined base64"] = inBase64(made(t, "client.crt")+"\n") + "\n" + inBase64(made(t, "client.crt")) + "\n" + inBase64(made(t, "chain.crt"))
+	cas := savedForms(made(t, "chain.p7b"))
+	cas["DER"] = made(t, "chain-der.p7b")
 	for form, text := range cas {
 		if got, err := NewTLS(&TLSInput{CA: text}, nil, false, now); err != nil || subjects(got.CAs) != chain {
 			t.Errorf("%s: %v", form, err)
@@ -82,9 +72,10 @@ func TestPEMThatCannotBeUsedIsNamed(t *testing.T) {
 		"with a password": made(t, "locked.key", "client.crt"), "has 2 different ones": identity + made(t, "rsa.key"),
 		"only a block of the type CERTIFICATE REQUEST": made(t, "client.csr"), "openssl pkcs7 -print_certs": identity + block("PKCS7"),
 		"ssh-keygen": made(t, "client.crt") + block("OPENSSH PRIVATE KEY"), `the type "X509 CRL"`: identity + block("X509 CRL"),
-		"cut short": identity + made(t, "chain.crt")[:200],
+		"cut short": identity + made(t, "chain.crt")[:200], "restore the PEM text's line ends": identity + strings.ReplaceAll(made(t, "chain.crt"), "\n", " "),
+		"decode a text that is in base64": inBase64(identity),
 	} {
-		for _, text := range pastedForms(text) {
+		for _, text := range savedForms(text) {
 			_, err := NewTLS(&TLSInput{Identity: text}, nil, false, now)
 			wantError(t, err, want)
 		}
@@ -113,8 +104,9 @@ func TestAssertionsTakeThumbprintsInEveryForm(t *testing.T) {
 		}
 		return o
 	}
-	for _, text := range pastedForms(key + made(t, "chain.p7b") + key) {
+	for _, text := range savedForms(key + made(t, "chain.p7b") + key) {
 		f(JWTInput{SecretBase64: text}, "ES256 "+short+" "+long)
+		f(JWTInput{SecretBase64: inBase64(text)}, "ES256 "+short+" "+long)
 	}
 	o := f(JWTInput{SecretBase64: key, Certificate: made(t, "chain.crt")}, "ES256 "+short+" "+long)
 	f(JWTInput{SecretBase64: key, Certificate: made(t, "chain.crt"), X5TS256: long}, "ES256  "+long)

@@ -13,6 +13,8 @@ import (
 	"strings"
 	"time"
 
+	"golang.org/x/net/http/httpguts"
+
 	"github.com/harepost/harepost/internal/pasted"
 	"github.com/harepost/harepost/internal/weburl"
 )
@@ -144,7 +146,7 @@ func (e environment) readHeaders(user *url.Userinfo) map[string]string {
 	for pair := range strings.SplitSeq(list, ",") {
 		key, text, found := strings.Cut(pair, "=")
 		key = strings.ToLower(strings.TrimSpace(key))
-		if value, err := url.PathUnescape(strings.TrimSpace(text)); found && err == nil && pasted.CheckHeaderName(key) == nil {
+		if value, err := url.PathUnescape(strings.TrimSpace(text)); found && err == nil && httpguts.ValidHeaderFieldName(key) {
 			headers[key] = value
 			if pasted.Unquote(text) != pasted.Trim(text) {
 				e.log.Warn("the value of a header for the collector has quotes around it, which are sent as a part of it", "variable", name, "header", key)

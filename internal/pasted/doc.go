@@ -1,5 +1,5 @@
 // Package pasted reads values as people type them, or copy them from a chat, a document or another
-// system: with invisible characters, in quotes, as a link, or in another notation.
+// system: with invisible characters, in quotes, or in another notation.
 //
 // It accepts a text only if the text is unambiguous. Its errors name the offending character and its
 // position, and never repeat the text, which may be a secret. An ordinary value is returned without

@@ -50,27 +50,16 @@ func Unquote(text string) string {
 	}
 }
 
-// Token is like Unquote for a bearer token, and also removes "Authorization:" and "Bearer" before it.
-// The result is a part of text.
-func Token(text string) string {
-	for {
-		text = Unquote(text)
-		if rest, ok := cutWord(text, "authorization:"); ok {
-			text = rest
-		} else if rest, ok := cutWord(text, "bearer"); ok && strings.IndexFunc(rest, IsInvisible) == 0 {
-			text = rest
-		} else {
-			return text
-		}
+// TokenFlaw explains what came with a token that was refused, or returns "".
+func TokenFlaw(token string) string {
+	word, _, _ := strings.Cut(strings.ToLower(token), " ")
+	switch {
+	case word == "bearer" || word == "authorization:":
+		return `the token itself begins with "Bearer" or "Authorization:"; give the token alone`
+	case Unquote(token) != token:
+		return "the token has quotes or an invisible character around it; give the token alone"
 	}
-}
-
-// cutWord is strings.CutPrefix for a lower-case ASCII word, which may be in any case in text.
-func cutWord(text, word string) (rest string, ok bool) {
-	if len(text) < len(word) || !strings.EqualFold(text[:len(word)], word) {
-		return text, false
-	}
-	return text[len(word):], true
+	return ""
 }
 
 // names has the characters that a reader cannot recognize between quotation marks.

@@ -1,6 +1,9 @@
 package pasted
 
-import "testing"
+import (
+	"strings"
+	"testing"
+)
 
 func TestTrimRemovesOnlyInvisibleEnds(t *testing.T) {
 	for _, end := range []string{" ", "\t", "\r\n", "\x00", "\u00a0", "\u00ad", "\u200b", "\u200e", "\u202a", "\u202f", "\u2060", "\u2069", "\u3000", "\u3164", "\ufeff"} {
@@ -15,12 +18,11 @@ func TestTrimRemovesOnlyInvisibleEnds(t *testing.T) {
 	}
 }
 
-func TestTokenLosesQuotesAndScheme(t *testing.T) {
+func TestTokenFlawNamesWhatCameWithIt(t *testing.T) {
 	for text, want := range map[string]string{
-		"k": "k", " k\n": "k", `"k"`: "k", "“k”": "k", "```\nk\n```": "k", "Bearer k": "k", "bearer\u00a0Bearer  'k'": "k",
-		"'Authorization: Bearer k'": "k", "Bearerk": "Bearerk", "Bearer": "Bearer", `"k`: `"k`, `"`: `"`, "": "",
+		"Bearer k": "Bearer", "Authorization: Bearer k": "Authorization", `"k"`: "quotes", "\u200bk": "invisible", "k": "", "Bearerk": "", `k"k`: "", "": "",
 	} {
-		if got := Token(text); got != want {
+		if got := TokenFlaw(text); !strings.Contains(got, want) || (got == "") != (want == "") {
 			t.Errorf("%q: %q, want %q", text, got, want)
 		}
 	}

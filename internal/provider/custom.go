@@ -9,6 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"golang.org/x/net/http/httpguts"
+
 	"github.com/harepost/harepost/internal/pasted"
 	"github.com/harepost/harepost/internal/sigformat"
 )
@@ -169,7 +171,7 @@ func (r *Rules) validateNames() (field, reason string) {
 		return !slices.ContainsFunc(strings.Split(variable, "|"), func(v string) bool {
 			switch kind, name, _ := strings.Cut(v, "."); kind {
 			case "header": // keys and types are shown, so they must not have a credential
-				return pasted.CheckHeaderName(name) != nil || r.isCredential(name)
+				return !httpguts.ValidHeaderFieldName(name) || r.isCredential(name)
 			case "body", "query":
 				return name == "" || pasted.Trim(name) != name
 			}
@@ -209,7 +211,7 @@ func (r *Rules) validateResponse() (field, reason string) {
 		r.ResponseContentType = cmp.Or(r.ResponseContentType, plainText)
 	}
 	kind, _, err := mime.ParseMediaType(r.ResponseContentType)
-	isLegal := err == nil && len(r.ResponseContentType) <= sigformat.MaxTemplateBytes && pasted.CheckHeaderValue(r.ResponseContentType) == nil
+	isLegal := err == nil && len(r.ResponseContentType) <= sigformat.MaxTemplateBytes && httpguts.ValidHeaderFieldValue(r.ResponseContentType)
 	switch {
 	case r.ResponseStatus < 200 || r.ResponseStatus > 299:
 		return "responseStatus", fmt.Sprintf("must be 200 to 299, not %d", r.ResponseStatus)

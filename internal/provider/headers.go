@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/harepost/harepost/internal/pasted"
+	"golang.org/x/net/http/httpguts"
 )
 
 const (
@@ -72,7 +72,7 @@ func classify(name string) knownHeader {
 }
 
 func isLegal(h Header) bool {
-	return pasted.CheckHeaderName(h.Name) == nil && pasted.CheckHeaderValue(h.Value) == nil
+	return httpguts.ValidHeaderFieldName(h.Name) && httpguts.ValidHeaderFieldValue(h.Value)
 }
 
 // signsAgain reports whether Sign sets a header.

@@ -23,7 +23,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/harepost/harepost/internal/pasted"
+	"golang.org/x/net/http/httpguts"
 )
 
 // A Format describes a signature header.
@@ -203,11 +203,11 @@ var reserved = regexp.MustCompile(`(?i)^((svix|proxy|x-harepost|content|upstash|
 
 // CheckName returns why a format cannot set a header, or "". The reason continues the field's name.
 func CheckName(name string) string {
-	switch err := pasted.CheckHeaderName(name); {
+	switch {
 	case name == "":
 		return "is missing: name a header, or choose a preset"
-	case err != nil:
-		return "is not a legal header name: " + err.Error()
+	case !httpguts.ValidHeaderFieldName(name):
+		return fmt.Sprintf("is not a legal header name: write %.60q with letters, digits and - only", name)
 	case len(name) > MaxTemplateBytes:
 		return fmt.Sprintf("has %d bytes; the limit is %d", len(name), MaxTemplateBytes)
 	case reserved.MatchString(name):
@@ -231,8 +231,8 @@ func checkTemplate(template, required string) string {
 	if required != "" && strings.Count(template, required) != 1 {
 		return fmt.Sprintf("must have %s once, unlike %q", required, template)
 	}
-	if err := pasted.CheckHeaderValue(template); err != nil && required != body {
-		return "is not a legal header value: " + err.Error()
+	if !httpguts.ValidHeaderFieldValue(template) && required != body {
+		return "is not a legal header value: it has a line break or another control character"
 	}
 	return ""
 }

@@ -36,10 +36,8 @@ func NewKey(algorithm string, secret []byte) (*Key, error) {
 	switch algorithm {
 	case "HS256", "HS384", "HS512":
 		err = k.setHMAC(secret)
-	case "RS256", "RS384", "RS512":
-		err = k.setRSA(secret)
-	case "EdDSA":
-		err = k.setEd25519(secret)
+	case "RS256", "RS384", "RS512", "EdDSA":
+		err = k.setPEM(secret)
 	default:
 		err = fmt.Errorf("the algorithm is %q; it must be HS256, HS384, HS512, RS256, RS384, RS512 or EdDSA", algorithm)
 	}
@@ -62,8 +60,18 @@ func (k *Key) setHMAC(secret []byte) error {
 	return nil
 }
 
-func (k *Key) setRSA(text []byte) error {
-	pem := textfile.PEM(text)
+func (k *Key) setPEM(text []byte) error {
+	pem, err := textfile.PEM(text)
+	switch {
+	case err != nil:
+		return fmt.Errorf("%s needs a key in PEM format, but the secret %w", k.method.Alg(), err)
+	case k.method == jwt.SigningMethodEdDSA:
+		return k.setEd25519(pem)
+	}
+	return k.setRSA(pem)
+}
+
+func (k *Key) setRSA(pem []byte) error {
 	var public *rsa.PublicKey
 	if private, err := jwt.ParseRSAPrivateKeyFromPEM(pem); err == nil {
 		k.signing, public = private, &private.PublicKey
@@ -77,8 +85,7 @@ func (k *Key) setRSA(text []byte) error {
 	return nil
 }
 
-func (k *Key) setEd25519(text []byte) error {
-	pem := textfile.PEM(text)
+func (k *Key) setEd25519(pem []byte) error {
 	if private, err := jwt.ParseEdPrivateKeyFromPEM(pem); err == nil {
 		k.signing, k.verifying = private, private.(ed25519.PrivateKey).Public()
 	} else if k.verifying, err = jwt.ParseEdPublicKeyFromPEM(pem); err != nil {

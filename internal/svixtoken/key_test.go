@@ -168,10 +168,10 @@ func FuzzVerify(f *testing.F) {
 	})
 }
 
-func TestNewKeyReadsPEMOnOneLine(t *testing.T) {
+func TestNewKeyNamesLostLineEnds(t *testing.T) {
 	_, key, _ := ed25519.GenerateKey(nil)
 	for _, end := range []string{" ", `\r\n`} {
-		if _, err := NewKey("EdDSA", []byte(strings.ReplaceAll(string(pemPair(key)[1]), "\n", end))); err != nil {
+		if _, err := NewKey("EdDSA", []byte(strings.ReplaceAll(string(pemPair(key)[1]), "\n", end))); err == nil || !strings.Contains(err.Error(), "line ends") {
 			t.Errorf("with %q as its line ends: %v", end, err)
 		}
 	}

@@ -35,10 +35,7 @@ type parts struct {
 
 // split finds the parts of a URL. It does not check host and port.
 func (r *Rules) split(given string) (p parts, err error) {
-	p.given = given
-	if p.url, err = pasted.Link(given); err != nil {
-		return p, refusal{errInvalid, err.Error()}
-	}
+	p.given, p.url = given, pasted.Trim(given)
 	start, err := p.readScheme()
 	if err == nil {
 		err = p.readAuthority(start)

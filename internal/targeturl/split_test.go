@@ -42,9 +42,6 @@ func TestFlawedURLIsReadAsByBrowser(t *testing.T) {
 	for raw, want := range map[string]string{
 		" https://x.example/a\n":               "https://x.example/a",
 		"\u200ehttps://x.example/a\u00a0":      "https://x.example/a",
-		"“https://x.example/a”":                "https://x.example/a",
-		"<https://x.example/a|hook>":           "https://x.example/a",
-		"[hook](https://x.example/a)":          "https://x.example/a",
 		"https://x.example/a?b#c?d\\":          "https://x.example/a?b",
 		"HTTPS://x.example#":                   "https://x.example/",
 		"https://x.example/50%off/%41%":        "https://x.example/50%off/%41%",
@@ -75,7 +72,10 @@ func TestAmbiguousURLIsRefusedWithPosition(t *testing.T) {
 		"ht\u200btps://x.example/a":             "a zero-width space (U+200B) at position 3",
 		"https:///hook":                         "'/' at position 9",
 		"https://https://x.example":             "second scheme",
-		" <https://x\u00a0y.example/>":          "a no-break space (U+00A0) at position 12",
+		" https://x\u00a0y.example/":            "a no-break space (U+00A0) at position 11",
+		"<https://x.example/a|hook>":            "'<' at position 1: give the URL alone",
+		"[hook](https://x.example/a)":           "'[' at position 1: give the URL alone",
+		`"https://x.example/a"`:                 "a quotation mark at position 1: give the URL alone",
 		"https://x.example,":                    "',' at position 18",
 		"https://x.example:443 (new)":           "a space at position 22",
 		"https://x.example/é\nThanks":           "a line break at position 20",
@@ -103,12 +103,12 @@ func TestAmbiguousURLIsRefusedWithPosition(t *testing.T) {
 
 // The rules and the masking apply to the URL as it is read, not as it was written.
 func TestRulesApplyToRepairedURL(t *testing.T) {
-	for _, raw := range []string{"<https://%31%30.0.0.1/>", `https:\\a.%6Cocal\b`, " https://x.example:022/", "[x.example](http://x.example/)"} {
+	for _, raw := range []string{"https://%31%30.0.0.1/", `https:\\a.%6Cocal\b`, " https://x.example:022/", "http:x.example"} {
 		if got, err := rules().Parse(raw); err == nil {
 			t.Errorf("%s: accepted as %+v", raw, got)
 		}
 	}
-	got, authorization, err := trustedRules().ParseWithCredentials(`"https:\\me@corp.test:pw@x.example\a"`)
+	got, authorization, err := trustedRules().ParseWithCredentials(`https:\\me@corp.test:pw@x.example\a`)
 	if err != nil || got.URL != "https://***@x.example/a" || authorization != "Basic bWVAY29ycC50ZXN0OnB3" {
 		t.Errorf("%+v, %q, %v", got, authorization, err)
 	}

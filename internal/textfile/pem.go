@@ -4,8 +4,9 @@ import (
 	"bytes"
 	"crypto/x509"
 	"encoding/asn1"
-	"encoding/base64"
 	"encoding/pem"
+	"errors"
+	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -19,39 +20,38 @@ func ReadPEM(name string, limit int64) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	return PEM(text), nil
+	if text, err = PEM(text); err != nil {
+		return nil, fmt.Errorf("%s %w", name, err)
+	}
+	return text, nil
 }
 
 var (
-	// pemMarker matches a BEGIN or END line, with the # that may have disabled it.
-	pemMarker = regexp.MustCompile(`(?i)(#[ \t]*)?-----\s*(BEGIN|END)\s+([A-Z][A-Z0-9#\s]*?)\s*-----`)
+	anyMarker        = regexp.MustCompile(`(?i)^[^#]*-----\s*(BEGIN|END)\b`) // a # disables it
+	markerLine       = regexp.MustCompile(`^-----(BEGIN|END) [A-Z0-9# ]+-----[ \t]*$`)
+	certificateBlock = regexp.MustCompile(`(?m)^-----BEGIN (?:PKCS7|PKCS #7 SIGNED DATA|CMS|(?:TRUSTED |X509 )?CERTIFICATE)-----[^-]*-----END .*\n`)
 
-	// pemEscape matches the escapes of JSON and of variables, also after several rounds.
-	pemEscape = regexp.MustCompile(`\\+(?:[nrt/]|u002[bB]|u003[dD])`)
-	unescaped = map[string]string{"n": "\n", "r": "\n", "t": " ", "/": "/", "u002b": "+", "u003d": "="}
-
-	base64Piece      = regexp.MustCompile(`[^=]+`)
-	certificateBlock = regexp.MustCompile(`(?m)^-----BEGIN (?:PKCS7|PKCS #7 SIGNED DATA|CMS|(?:TRUSTED |X509 )?CERTIFICATE)-----\n[^-]*-----END .*-----\n`)
+	errNoPEM = errors.New("has no PEM text, which has lines such as -----BEGIN CERTIFICATE-----: decode a text that is in base64, " +
+		"convert a .p12 or .pfx file with `openssl pkcs12 -nodes -in FILE`, and a key in DER with `openssl pkey -inform der -in FILE`")
 )
 
-// PEM returns certificates and keys in the form that encoding/pem reads, which skips blocks that deviate.
+// PEM returns certificates and keys in the form that encoding/pem reads. An error continues the name of
+// a file or field, and repeats nothing of the text.
 //
-// The text is UTF-8. Its line ends may have become spaces or escapes such as \r\n, and all of it may be
-// in base64. Certificates may also be in DER or in PKCS #7 (.p7b), as Windows exports them. A block that
-// cannot be converted stays, for the caller to name.
-func PEM(text []byte) []byte {
+// The text may be in any encoding that [UTF8] reads, with any line ends. Certificates may also be in
+// DER or in PKCS #7 (.p7b), as Windows exports them. A block that cannot be converted stays, for the
+// caller to name.
+func PEM(text []byte) ([]byte, error) {
 	if certificates := certificatesIn(text); certificates != nil {
-		return certificates
+		return certificates, nil
 	}
-	lines := pemLines(string(text))
-	if !pemMarker.MatchString(lines) {
-		decoded := fromBase64(lines)
-		if certificates := certificatesIn(decoded); certificates != nil {
-			return certificates
-		}
-		if inner := pemLines(string(UTF8(decoded))); pemMarker.MatchString(inner) {
-			lines = inner
-		}
+	text, err := UTF8(text)
+	if err != nil {
+		return nil, err
+	}
+	lines := strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(string(text)) + "\n"
+	if err := checkLines(lines); err != nil {
+		return nil, err
 	}
 	return certificateBlock.ReplaceAllFunc([]byte(lines), func(text []byte) []byte {
 		if block, _ := pem.Decode(text); block != nil {
@@ -62,45 +62,30 @@ func PEM(text []byte) []byte {
 			}
 		}
 		return text
-	})
+	}), nil
 }
 
-// pemLines puts each marker on a line of its own, and removes escapes, indentation and empty lines.
-func pemLines(text string) string {
-	text = pemEscape.ReplaceAllStringFunc(text, func(e string) string { return unescaped[strings.ToLower(strings.TrimLeft(e, `\`))] })
-	text = strings.Map(func(r rune) rune {
-		if r == '\n' || r == '\r' {
-			return '\n'
-		} else if pasted.IsInvisible(r) {
-			return ' '
-		}
-		return r
-	}, text)
-	text = pemMarker.ReplaceAllStringFunc(text, func(marker string) string {
-		if marker[0] == '#' {
-			return marker
-		}
-		return "\n-----" + strings.ToUpper(strings.Join(strings.Fields(strings.Trim(marker, "-")), " ")) + "-----\n"
-	})
-	var lines strings.Builder
-	for line := range strings.Lines(text) {
-		if line = strings.TrimSpace(line); line != "" {
-			lines.WriteString(line + "\n")
+// checkLines refuses a block whose lines were changed. encoding/pem would skip it, and read the others.
+func checkLines(text string) error {
+	isStray := func(r rune) bool { return r == '\\' || r != ' ' && r != '\t' && pasted.IsInvisible(r) }
+	last := "" // the last marker
+	for i, line := range strings.Split(text, "\n") {
+		switch stray := strings.IndexFunc(line, isStray); {
+		case markerLine.MatchString(line):
+			last = line
+		case markerLine.MatchString(pasted.Trim(line)) && line[0] != '-':
+			return fmt.Errorf("has %s at the start of line %d: remove it, because a PEM block must not be indented", pasted.Name(line), i+1)
+		case anyMarker.MatchString(line):
+			return fmt.Errorf(`has a BEGIN or END marker in line %d that is not alone on its line, or not in capitals: `+
+				`restore the PEM text's line ends, which may have become spaces or \n`, i+1)
+		case stray >= 0 && strings.HasPrefix(last, "-----BEGIN"):
+			return fmt.Errorf("has %s in line %d: remove it", pasted.Name(line[stray:]), i+1)
 		}
 	}
-	return lines.String()
-}
-
-// fromBase64 decodes one or more joined texts in either alphabet. It returns nil for anything else.
-func fromBase64(text string) (decoded []byte) {
-	text = strings.NewReplacer("-", "+", "_", "/", " ", "", "\n", "").Replace(pasted.Unquote(text))
-	for _, piece := range base64Piece.FindAllString(text, -1) {
-		var err error
-		if decoded, err = base64.RawStdEncoding.AppendDecode(decoded, []byte(piece)); err != nil {
-			return nil
-		}
+	if last == "" {
+		return errNoPEM
 	}
-	return decoded
+	return nil
 }
 
 // certificatesIn returns the certificates of DER or of PKCS #7 as PEM, or nil.

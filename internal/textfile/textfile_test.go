@@ -1,8 +1,10 @@
 package textfile
 
 import (
+	"encoding/base64"
 	"encoding/binary"
 	"encoding/pem"
+	"errors"
 	"io"
 	"os"
 	"path/filepath"
@@ -12,35 +14,36 @@ import (
 	"unicode/utf16"
 )
 
+func inUTF16(order binary.AppendByteOrder, text string) string {
+	var b []byte
+	for _, c := range utf16.Encode([]rune(text)) {
+		b = order.AppendUint16(b, c)
+	}
+	return string(b)
+}
+
 // saved returns text in every form that editors and shells save it in.
 func saved(text string) map[string]string {
-	wide := func(order binary.AppendByteOrder, mark bool) string {
-		var b []byte
-		if mark {
-			b = order.AppendUint16(b, 0xfeff)
-		}
-		for _, c := range utf16.Encode([]rune(text)) {
-			b = order.AppendUint16(b, c)
-		}
-		return string(b)
-	}
 	return map[string]string{
-		"UTF-8":                               text,
-		"UTF-8 with a mark":                   "\xef\xbb\xbf" + text,
-		"little-endian UTF-16":                wide(binary.LittleEndian, true),
-		"big-endian UTF-16":                   wide(binary.BigEndian, true),
-		"little-endian UTF-16 without a mark": wide(binary.LittleEndian, false),
-		"big-endian UTF-16 without a mark":    wide(binary.BigEndian, false),
+		"UTF-8":                text,
+		"UTF-8 with a mark":    "\ufeff" + text,
+		"little-endian UTF-16": inUTF16(binary.LittleEndian, "\ufeff"+text),
+		"big-endian UTF-16":    inUTF16(binary.BigEndian, "\ufeff"+text),
 	}
+}
+
+func fileWith(t *testing.T, text string) string {
+	name := filepath.Join(t.TempDir(), "file")
+	if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return name
 }
 
 func TestEveryEncodingGivesTheSameText(t *testing.T) {
 	for _, text := range []string{"{\"a\": \"é😀\"}\r\n\r\n{}\r", "x", "", "no mark \ufeff here", strings.Repeat("é", 10_000)} {
 		for form, file := range saved(text) {
-			if text == "" && len(file) > 0 && form != "UTF-8 with a mark" && len(file) != 2 {
-				t.Fatalf("%s: %q", form, file)
-			}
-			if got := UTF8([]byte(file)); string(got) != text {
+			if got, err := UTF8([]byte(file)); string(got) != text || err != nil {
 				t.Errorf("%s: UTF8 returned %.40q, want %.40q", form, got, text)
 			}
 			for name, r := range map[string]io.Reader{"whole": strings.NewReader(file), "byte by byte": iotest.OneByteReader(strings.NewReader(file))} {
@@ -52,28 +55,30 @@ func TestEveryEncodingGivesTheSameText(t *testing.T) {
 	}
 }
 
-func TestStrayZeroByteIsNoUTF16(t *testing.T) {
-	for _, text := range []string{"\x00\n{}\n", "x\x00\n{}\n"} {
-		read, err := io.ReadAll(NewReader(iotest.OneByteReader(strings.NewReader(text))))
-		if got := UTF8([]byte(text)); string(got) != text || string(read) != text || err != nil {
-			t.Errorf("%q became %q, and was read as %q, %v", text, got, read, err)
+func TestUTF16WithoutMarkIsNamed(t *testing.T) {
+	for _, order := range []binary.AppendByteOrder{binary.LittleEndian, binary.BigEndian} {
+		name := fileWith(t, inUTF16(order, "a = 1"))
+		if _, err := Read(name, 100); !errors.Is(err, ErrUnmarked) || !strings.HasPrefix(err.Error(), name) {
+			t.Errorf("%v: %v", order, err)
+		}
+	}
+	for _, text := range []string{"\x00\n{}\n", "x\x00\n{}\n", "\x9f\x00\xff\x01\x00"} { // a stray zero, or a binary secret
+		if got, err := UTF8([]byte(text)); string(got) != text || err != nil {
+			t.Errorf("%q became %q, %v", text, got, err)
 		}
 	}
 }
 
 // A reader returns the data read so far, then the underlying reader's error.
 func TestReaderReturnsErrors(t *testing.T) {
-	broken := io.MultiReader(strings.NewReader("{}"), iotest.ErrReader(os.ErrDeadlineExceeded))
-	if got, err := io.ReadAll(NewReader(broken)); string(got) != "{}" || err != os.ErrDeadlineExceeded {
+	broken := io.MultiReader(strings.NewReader("{}\n"), iotest.ErrReader(os.ErrDeadlineExceeded))
+	if got, err := io.ReadAll(NewReader(broken)); string(got) != "{}\n" || err != os.ErrDeadlineExceeded {
 		t.Errorf("read %q, %v", got, err)
 	}
 }
 
 func TestReadNamesLimit(t *testing.T) {
-	name := filepath.Join(t.TempDir(), "file")
-	if err := os.WriteFile(name, []byte("12345"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	name := fileWith(t, "12345")
 	if got, err := Read(name, 5); string(got) != "12345" || err != nil {
 		t.Errorf("%q, %v", got, err)
 	}
@@ -82,31 +87,24 @@ func TestReadNamesLimit(t *testing.T) {
 	}
 }
 
+var block = string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: []byte(strings.Repeat("certificate", 20))}))
+
 func TestReadPEMFindsEveryBlock(t *testing.T) {
-	block := string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: []byte(strings.Repeat("certificate", 20))}))
-	forms := saved("# first\n" + block + "# second\n" + block)
+	forms := saved("subject=O=A\\, B\n" + block + "# " + strings.ReplaceAll(block, "\n", "\n# ") + "\n" + block)
 	for name, change := range map[string]func(string) string{
 		"begins with a block": func(s string) string { return s },
 		"CRLF":                func(s string) string { return strings.ReplaceAll(s, "\n", "\r\n") },
 		"CR":                  func(s string) string { return strings.ReplaceAll(s, "\n", "\r") },
-		"indented":            func(s string) string { return "    " + strings.ReplaceAll(s, "\n", "\n    ") },
 		"blanks at line ends": func(s string) string { return strings.ReplaceAll(s, "\n", " \t\n") },
 		"empty lines":         func(s string) string { return "\n" + strings.ReplaceAll(s, "\n", "\n\n") },
 		"no last line end":    func(s string) string { return strings.TrimSpace(s) },
-		"lower case": func(s string) string {
-			return strings.NewReplacer("BEGIN CERTIFICATE", "begin certificate", "END CERTIFICATE", "end certificate").Replace(s)
-		},
 	} {
 		for form, file := range saved(change(block + block)) {
 			forms[name+", "+form] = file
 		}
 	}
 	for form, file := range forms {
-		name := filepath.Join(t.TempDir(), "ca.pem")
-		if err := os.WriteFile(name, []byte(file), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		rest, err := ReadPEM(name, 1<<20)
+		rest, err := ReadPEM(fileWith(t, file), 1<<20)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -122,6 +120,29 @@ func TestReadPEMFindsEveryBlock(t *testing.T) {
 		}
 		if found != 2 {
 			t.Errorf("%s: %d certificates of 2", form, found)
+		}
+	}
+}
+
+// encoding/pem would read the first block, and silently skip the second.
+func TestChangedPEMBlockIsNamed(t *testing.T) {
+	const notAlone = "marker in line 8 that is not alone on its line"
+	for text, want := range map[string]string{
+		block + "  " + strings.ReplaceAll(block, "\n", "\n  "): "a space at the start of line 8",
+		block + "\ufeff" + block:                               "a byte order mark (U+FEFF) at the start of line 8",
+		block + strings.ReplaceAll(block, "\n", " "):           notAlone,
+		block + strings.ReplaceAll(block, "\n", `\n`):          notAlone,
+		block + strings.ReplaceAll(block, "\n", ""):            notAlone,
+		block + `"` + block + `"`:                              notAlone,
+		block + strings.Replace(block, "BEGIN", "begin", 1):    notAlone,
+		strings.TrimSpace(block) + block:                       "marker in line 7",
+		block + strings.Replace(block, "\nY", "\n\u00a0Y", 1):  "a no-break space (U+00A0) in line 9",
+		base64.StdEncoding.EncodeToString([]byte(block)):       "decode a text that is in base64",
+		inUTF16(binary.LittleEndian, block):                    "UTF-16 without a byte order mark",
+	} {
+		name := fileWith(t, text)
+		if _, err := ReadPEM(name, 1<<20); err == nil || !strings.HasPrefix(err.Error(), name+" has ") || !strings.Contains(err.Error(), want) {
+			t.Errorf("%q: %v; want %q", text, err, want)
 		}
 	}
 }

@@ -1,7 +1,6 @@
 package cmdtest
 
 import (
-	"encoding/base64"
 	"encoding/binary"
 	"os"
 	"path/filepath"
@@ -46,8 +45,7 @@ func UTF16(text string) string {
 	return string(b)
 }
 
-// PEMForms returns variants of a PEM text in which encoding/pem skips the first block or all
-// blocks.
+// PEMForms returns a PEM text as editors and shells save it.
 func PEMForms(text string) map[string]string {
 	return map[string]string{
 		"as written":          text,
@@ -55,10 +53,6 @@ func PEMForms(text string) map[string]string {
 		"UTF-16":              UTF16(text),
 		"CRLF":                strings.ReplaceAll(text, "\n", "\r\n"),
 		"CR":                  strings.ReplaceAll(text, "\n", "\r"),
-		"indented":            "  " + strings.ReplaceAll(text, "\n", "\n  "),
-		"spaces":              strings.ReplaceAll(text, "\n", " "),
-		"escaped CRLF":        strings.ReplaceAll(text, "\n", `\r\n`),
-		"base64":              base64.StdEncoding.EncodeToString([]byte(text)),
 		"empty lines":         "\n" + strings.ReplaceAll(text, "\n", "\n\n"),
 	}
 }

@@ -21,9 +21,20 @@ type fixedReceiver struct {
 	bodies []string
 }
 
-// startFixedReceiver responds with status at address until the test ends. It waits for the
-// address, which a concurrent run of the test may have.
+// startFixedReceiver responds with status at address until the test ends.
 func startFixedReceiver(t *testing.T, address string, status int) *fixedReceiver {
+	r := &fixedReceiver{}
+	newFixedServer(t, address, func(w http.ResponseWriter, req *http.Request) {
+		body, _ := io.ReadAll(req.Body)
+		r.add(string(body))
+		w.WriteHeader(status)
+	}).Start()
+	return r
+}
+
+// newFixedServer returns a server that is not started. It waits for the address, which a concurrent
+// run of the test may have.
+func newFixedServer(t *testing.T, address string, handler http.HandlerFunc) *httptest.Server {
 	var listener net.Listener
 	var listenErr error
 	if harness.Poll(cmdtest.Context(t), 100*time.Millisecond, func() (bool, error) {
@@ -32,19 +43,17 @@ func startFixedReceiver(t *testing.T, address string, status int) *fixedReceiver
 	}) != nil {
 		harnesstest.Missing(t, "free the address %s, which the stored deliveries name: %v", address, listenErr)
 	}
-	r := &fixedReceiver{}
-	server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
-		body, _ := io.ReadAll(req.Body)
-		r.mu.Lock()
-		r.bodies = append(r.bodies, string(body))
-		r.mu.Unlock()
-		w.WriteHeader(status)
-	}))
+	server := httptest.NewUnstartedServer(handler)
 	server.Listener.Close()
 	server.Listener = listener
-	server.Start()
 	t.Cleanup(server.Close)
-	return r
+	return server
+}
+
+func (r *fixedReceiver) add(text string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.bodies = append(r.bodies, text)
 }
 
 func (r *fixedReceiver) received() []string {

@@ -9,7 +9,6 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"github.com/harepost/harepost/api/internal/problem"
-	"github.com/harepost/harepost/internal/textfile"
 )
 
 // A Decoder is a Reader with the rules of /v1: a repeated name or a value of the wrong type is a
@@ -59,13 +58,15 @@ func (n *memberNames) add(name []byte) bool {
 	return len(n.many) > before
 }
 
-// Reset prepares the decoder for another request body, in any encoding that a file may
-// have: clients send files as they are.
+// Reset prepares the decoder for another request body.
 func (d *Decoder) Reset(src []byte) {
-	d.Reader = NewReader(textfile.UTF8(src))
+	d.Reader = NewReader(TrimMark(src))
 	d.HalfPair, d.Scratch, d.Item = false, d.Scratch[:0], 0
 	d.Warnings.reset()
 }
+
+// TrimMark removes the byte order mark of UTF-8, because clients send files as they are.
+func TrimMark(body []byte) []byte { return bytes.TrimPrefix(body, []byte("\ufeff")) }
 
 // maxScratchBytes is the largest scratch buffer that a pooled Decoder keeps.
 const maxScratchBytes = 16 << 10

@@ -11,6 +11,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"github.com/harepost/harepost/api/internal/problem"
+	"github.com/harepost/harepost/internal/textfile"
 )
 
 // A Reader reads one JSON text in order, and checks its syntax as it goes. It accepts repeated
@@ -115,6 +116,9 @@ func (r *Reader) AtEnd() (bool, error) {
 
 // syntaxError returns jsontext's error for the next value, which the scanner has refused.
 func (r *Reader) syntaxError() error {
+	if textfile.IsUTF16(r.src) {
+		return ErrUTF16
+	}
 	d, err := r.replay()
 	if err == nil {
 		_, err = d.ReadValue()
@@ -151,6 +155,9 @@ func malformed(err error) error {
 		Detail:  problem.Clip([]byte(detail)), Cause: err,
 	}
 }
+
+// ErrUTF16 is the error for a request in UTF-16.
+var ErrUTF16 = &problem.Problem{Status: fasthttp.StatusBadRequest, Message: "malformed JSON", Detail: "the body is in UTF-16; send it in UTF-8"}
 
 // TooDeep explains an error for which IsTooDeep is true.
 const TooDeep = "arrays and objects are nested deeper than 10000 levels, the limit for the depth of a request; flatten the payload, or send it as a string"

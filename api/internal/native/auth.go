@@ -115,7 +115,7 @@ const keyPrefix = "hp_"
 // bearer returns the request's bearer token, or nil. In a request of the console, it ignores a token
 // that cannot be one of this server's, because a proxy for single sign-on adds its own.
 func (h *Handlers) bearer(header *fasthttp.RequestHeader) []byte {
-	key := h.Unwrap(web.Bearer(header))
+	key := web.Bearer(header)
 	if !bytes.HasPrefix(key, []byte(keyPrefix)) && session.IsFromConsole(header) && !h.IsAdmin(key) {
 		return nil
 	}

@@ -13,7 +13,6 @@ import (
 	"github.com/harepost/harepost/api/internal/sendreq"
 	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine"
-	"github.com/harepost/harepost/internal/textfile"
 )
 
 // A batchItem is one decoded send of a batch, or its validation error.
@@ -73,7 +72,7 @@ func (h *Handlers) sendBatch(c *web.Call) error {
 
 // splitBatch splits the body into sends, without decoding them.
 func (h *Handlers) splitBatch(c *web.Call) (raw [][]byte, err error) {
-	body := textfile.UTF8(c.HTTP.PostBody())
+	body := jsondec.TrimMark(c.HTTP.PostBody())
 	kind, _, err := mime.ParseMediaType(string(c.HTTP.Request.Header.ContentType()))
 	if err == nil && kind == "application/x-ndjson" && !sendreq.IsArray(body) {
 		raw, err = sendreq.SplitLines(body, h.BatchSends)

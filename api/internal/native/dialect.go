@@ -72,6 +72,9 @@ func writeError(ctx *fasthttp.RequestCtx, err error, p *problem.Problem) {
 	if _, ok := errors.AsType[*jsontext.SyntacticError](err); ok {
 		p = p.WithContentType(ctx.Request.Header.ContentType(), ctx.PostBody())
 	}
+	if p.Status == fasthttp.StatusUnauthorized {
+		p = p.WithFlawOf(web.Bearer(&ctx.Request.Header))
+	}
 	problem.Write(ctx, p)
 }
 

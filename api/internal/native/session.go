@@ -60,8 +60,8 @@ func (h *Handlers) createSession(c *web.Call) error {
 	if err != nil {
 		return err
 	}
-	key := h.Unwrap([]byte(strings.TrimSpace(text)))
-	ref, err := h.writeSession(c, key, errWrongKey, warnings)
+	key := []byte(strings.TrimSpace(text))
+	ref, err := h.writeSession(c, key, errWrongKey.WithFlawOf(key), warnings)
 	if err != nil {
 		return err
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"github.com/harepost/harepost/api/internal/jsonenc"
+	"github.com/harepost/harepost/internal/pasted"
 )
 
 // A Problem is an error response: a status code and the JSON object {"error", "detail"}.
@@ -56,6 +57,15 @@ func (p *Problem) WithContentType(header, body []byte) *Problem {
 		explained.Detail += ": " + p.Detail
 	}
 	return &explained
+}
+
+// WithFlawOf returns the refusal of a token with the flaw that explains it, if there is one. The result wraps p.
+func (p *Problem) WithFlawOf(token []byte) *Problem {
+	flaw := pasted.TokenFlaw(string(token))
+	if flaw == "" {
+		return p
+	}
+	return &Problem{Status: p.Status, Message: p.Message, Detail: flaw, Cause: p}
 }
 
 // SetHeaders sets the headers that an error response has in every dialect.

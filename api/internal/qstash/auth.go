@@ -42,9 +42,10 @@ func (a *API) identify(header *fasthttp.RequestHeader) conns.Payer {
 
 // findKey returns the request's API key, and records its use.
 func (a *API) findKey(header *fasthttp.RequestHeader) (engine.Key, error) {
-	key, err := a.Engine.AuthenticateKey(a.Unwrap(tokenOf(header)))
+	token := tokenOf(header)
+	key, err := a.Engine.AuthenticateKey(token)
 	if err == engine.ErrUnauthorized || key.Operator {
-		return engine.Key{}, errToken
+		return engine.Key{}, errToken.WithFlawOf(token)
 	}
 	return key, err
 }

@@ -16,7 +16,6 @@ import (
 	"github.com/harepost/harepost/api/internal/sendreq"
 	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine"
-	"github.com/harepost/harepost/internal/textfile"
 )
 
 // A batch holds the sends of a request: one for a message to a URL, and several for one to a group.
@@ -62,7 +61,7 @@ func (a *API) publishBatch(c *web.Call) error {
 	if err := cmp.Or(a.CheckSuspended(c.Account), a.Engine.CheckLoad(c.Account)); err != nil {
 		return err
 	}
-	raw, err := sendreq.SplitArray(textfile.UTF8(c.HTTP.PostBody()), a.BatchSends)
+	raw, err := sendreq.SplitArray(c.HTTP.PostBody(), a.BatchSends)
 	if err != nil {
 		return err
 	}

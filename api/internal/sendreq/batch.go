@@ -9,10 +9,14 @@ import (
 
 	"github.com/harepost/harepost/api/internal/jsondec"
 	"github.com/harepost/harepost/api/internal/problem"
+	"github.com/harepost/harepost/internal/textfile"
 )
 
 // SplitLines splits NDJSON. Empty lines do not count.
 func SplitLines(body []byte, maxSends int) (raw [][]byte, err error) {
+	if textfile.IsUTF16(body) {
+		return nil, jsondec.ErrUTF16
+	}
 	for line := range bytes.Lines(body) {
 		if line = bytes.Trim(line, " \t\r\n"); len(line) == 0 {
 			continue

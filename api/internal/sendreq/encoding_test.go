@@ -3,10 +3,8 @@ package sendreq
 import (
 	"bytes"
 	"encoding/base64"
-	"encoding/binary"
 	"strings"
 	"testing"
-	"unicode/utf16"
 )
 
 // JSON.stringify writes half a surrogate pair where a text was cut inside an emoji.
@@ -36,14 +34,12 @@ func TestDecoderAcceptsHalfSurrogatePair(t *testing.T) {
 	mustRefuse(t, with(`"body":"\ud83d`+"\xff"+`"`), "malformed JSON")
 }
 
-func TestDecoderAcceptsEveryEncoding(t *testing.T) {
-	for form, text := range inEveryEncoding(with(`"body":{"name": "é😀"}`)) {
-		r, err := decodeSend(t, newParser(), text, "")
-		if err != nil {
-			t.Errorf("%s: %v", form, err)
-		} else if string(r.Send.Body) != `{"name": "é😀"}` {
-			t.Errorf("%s: body %q", form, r.Send.Body)
-		}
+func TestDecoderAcceptsByteOrderMarkAndNamesUTF16(t *testing.T) {
+	if _, err := decodeSend(t, newParser(), "\ufeff"+with(`"body":{}`), ""); err != nil {
+		t.Error(err)
+	}
+	for _, text := range []string{"\xff\xfe{\x00}\x00", "\xfe\xff\x00{\x00}", "{\x00}\x00", "\x00{\x00}"} {
+		mustRefuse(t, text, "malformed JSON", "UTF-16")
 	}
 }
 
@@ -81,13 +77,4 @@ func TestSendBodyEncoding(t *testing.T) {
 	mustRefuse(t, with(`"body":"not base64!","body_encoding":"base64"`), "invalid body", "base64", "not base64!")
 	mustRefuse(t, with(`"body":{"a":1},"body_encoding":"base64"`), "body", "an object", "a string")
 	mustRefuse(t, with(`"body":"a","body_encoding":"base64"`), "invalid body", "base64")
-}
-
-// inEveryEncoding returns a request in every encoding in which a file may hold it.
-func inEveryEncoding(text string) map[string]string {
-	little, big := []byte{0xff, 0xfe}, []byte{0xfe, 0xff}
-	for _, c := range utf16.Encode([]rune(text)) {
-		little, big = binary.LittleEndian.AppendUint16(little, c), binary.BigEndian.AppendUint16(big, c)
-	}
-	return map[string]string{"UTF-8 with a mark": "\xef\xbb\xbf" + text, "little-endian UTF-16": string(little), "big-endian UTF-16": string(big)}
 }

@@ -5,10 +5,11 @@ import (
 	"strconv"
 	"strings"
 
+	"golang.org/x/net/http/httpguts"
+
 	"github.com/harepost/harepost/api/internal/jsondec"
 	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/engine"
-	"github.com/harepost/harepost/internal/pasted"
 	"github.com/harepost/harepost/internal/weburl"
 )
 
@@ -95,15 +96,15 @@ func (r *Request) AddHeader(field string, name, value []byte) error {
 func (r *Request) HasContentType() bool { return r.hasContentType }
 
 func checkHeaderName(field string, name []byte) error {
-	if err := pasted.CheckHeaderName(alias(name)); err != nil {
-		return explained(problem.Refused(field, problem.Quote(name)+" is not a legal header name"), err)
+	if !httpguts.ValidHeaderFieldName(alias(name)) {
+		return problem.Refused(field, problem.Quote(name)+" is not a legal header name")
 	}
 	return nil
 }
 
 func checkHeaderValue(field string, name, value []byte) error {
-	if err := pasted.CheckHeaderValue(alias(value)); err != nil {
-		return explained(problem.Refused(field+"."+problem.Clip(name), "its value has a line break or another control character"), err)
+	if !httpguts.ValidHeaderFieldValue(alias(value)) {
+		return problem.Refused(field+"."+problem.Clip(name), "its value has a line break or another control character")
 	}
 	return nil
 }

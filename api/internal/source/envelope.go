@@ -7,7 +7,6 @@ import (
 
 	"github.com/harepost/harepost/api/internal/jsondec"
 	"github.com/harepost/harepost/api/internal/problem"
-	"github.com/harepost/harepost/internal/textfile"
 	"github.com/harepost/harepost/internal/tracing"
 )
 
@@ -18,7 +17,7 @@ const maxKeyChars = 256
 // traceparent. The item aliases data.
 func readEnvelope(data []byte, defaultKey string) (it item) {
 	it.key = defaultKey
-	it.flaw = jsondec.ParseObject(textfile.UTF8(data), func(d *jsondec.Decoder, name []byte) (err error) {
+	it.flaw = jsondec.ParseObject(data, func(d *jsondec.Decoder, name []byte) (err error) {
 		to := &it.key
 		switch string(name) {
 		case "request":

@@ -132,7 +132,7 @@ func (a *API) limitBody(r *web.Resource, h *fasthttp.RequestHeader, _ *fasthttp.
 	if len(token) == 0 {
 		token = web.Bearer(h)
 	}
-	payer, caller, err := a.payerOf(a.env.Unwrap(token))
+	payer, caller, err := a.payerOf(token)
 	return a.bodyLimit(r, h, payer, caller, err)
 }
 
@@ -158,7 +158,7 @@ func (a *API) bodyLimit(r *web.Resource, h *fasthttp.RequestHeader, payer conns.
 }
 
 func (a *API) identify(h *fasthttp.RequestHeader) conns.Payer {
-	token := a.env.Unwrap(web.Bearer(h))
+	token := web.Bearer(h)
 	if len(token) == 0 {
 		return conns.Anonymous
 	}
@@ -206,7 +206,7 @@ func (a *API) authorize(call *web.Call) error {
 	if c.Route.Access == web.Public {
 		return nil
 	}
-	token := a.env.Unwrap(web.Bearer(&c.HTTP.Request.Header))
+	token := web.Bearer(&c.HTTP.Request.Header)
 	if err := a.grant(c, token); err != nil {
 		return rest.Translate(err)
 	}

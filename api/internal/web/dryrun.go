@@ -10,7 +10,6 @@ import (
 
 	"github.com/harepost/harepost/api/internal/jsondec"
 	"github.com/harepost/harepost/api/internal/problem"
-	"github.com/harepost/harepost/internal/textfile"
 )
 
 var errNoDryRun = problem.Refused("dry_run", "this route has no dry run, so nothing was done; leave it out to carry out the request")
@@ -40,7 +39,7 @@ func (c *Call) CheckDryRun() error {
 // A mistyped value counts as true, so that it does no harm.
 func (c *Call) AsksDryRun() bool {
 	asks := c.queryAsksDryRun()
-	if body := jsondec.NewReader(textfile.UTF8(c.HTTP.PostBody())); body.Peek() == '{' {
+	if body := jsondec.NewReader(jsondec.TrimMark(c.HTTP.PostBody())); body.Peek() == '{' {
 		_ = body.Members(func(name jsontext.Value) error { // the handler reports a malformed body
 			value, err := body.Value()
 			asks = asks || IsDryRun(jsondec.Unquote(name), value)

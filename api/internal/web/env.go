@@ -7,12 +7,10 @@ import (
 	"log/slog"
 	"sync/atomic"
 	"time"
-	"unsafe"
 
 	"github.com/VictoriaMetrics/metrics"
 
 	"github.com/harepost/harepost/engine"
-	"github.com/harepost/harepost/internal/pasted"
 	"github.com/harepost/harepost/internal/publicurl"
 	"github.com/harepost/harepost/internal/targeturl"
 )
@@ -75,14 +73,4 @@ func (e *Env) IsAdmin(token []byte) bool {
 	// Compare hashes, so that timing does not even reveal the token's length.
 	given, want := sha256.Sum256(token), e.AdminHash.Load()
 	return want != nil && subtle.ConstantTimeCompare(given[:], want[:]) == 1
-}
-
-// Unwrap returns a key or token without the quotes, invisible characters or "Bearer " that came with
-// a paste. These can be a part of the admin token, which is returned as it is.
-func (e *Env) Unwrap(token []byte) []byte {
-	bare := pasted.Token(unsafe.String(unsafe.SliceData(token), len(token)))
-	if len(bare) == len(token) || e.IsAdmin(token) {
-		return token
-	}
-	return []byte(bare)
 }

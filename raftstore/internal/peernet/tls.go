@@ -96,10 +96,10 @@ type ClusterTLS struct {
 	current atomic.Pointer[credentials]
 	checked atomic.Int64 // time of the last read, in Unix nanoseconds
 
-	mu         sync.Mutex        // held by the handshake that reads the files
-	used       [sha256.Size]byte // digest of the files in use
-	seen       [sha256.Size]byte // digest of the files read last
-	unreadable bool              // the last read failed
+	mu        sync.Mutex        // held by the handshake that reads the files
+	used      [sha256.Size]byte // digest of the files in use
+	seen      [sha256.Size]byte // digest of the files read last
+	readError string            // why the last read failed, or ""
 
 	warnAt time.Time // earliest time of the next expiry warning; owned by WarnOfEnd
 }
@@ -267,7 +267,7 @@ func (t *ClusterTLS) reloadIfDue() {
 func (t *ClusterTLS) Reload() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.unreadable, t.seen = false, t.used // a known fault is logged again
+	t.readError, t.seen = "", t.used // a known fault is logged again
 	t.load()
 }
 
@@ -275,13 +275,13 @@ func (t *ClusterTLS) Reload() {
 func (t *ClusterTLS) load() {
 	texts, err := t.read()
 	if err != nil {
-		if !t.unreadable {
+		if t.readError != err.Error() {
 			t.log.Error("the cluster certificate cannot be read, the old one stays in use", "error", err)
 		}
-		t.unreadable = true
+		t.readError = err.Error()
 		return
 	}
-	t.unreadable = false
+	t.readError = ""
 	sum := texts.digest()
 	fresh := sum != t.seen
 	t.seen = sum

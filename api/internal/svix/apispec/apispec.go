@@ -37,7 +37,11 @@ type reader struct {
 
 // EventTypes returns an event type for each entry of "webhooks" and "x-webhooks", sorted by name.
 func EventTypes(text []byte) ([]fanout.EventType, error) {
-	d, err := parse(textfile.UTF8(text))
+	text, err := textfile.UTF8(text)
+	if err != nil {
+		return nil, err
+	}
+	d, err := parse(text)
 	if err != nil {
 		return nil, err
 	}

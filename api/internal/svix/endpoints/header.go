@@ -7,6 +7,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/valyala/fasthttp"
+	"golang.org/x/net/http/httpguts"
 
 	"github.com/harepost/harepost/api/internal/fields"
 	"github.com/harepost/harepost/api/internal/jsonenc"
@@ -104,8 +105,8 @@ func readHeaderName(f fields.Field) string { return headerName(f, f.Text()) }
 // headerName returns a name without invisible ends. It fails f if the name is not legal.
 func headerName(f fields.Field, name string) string {
 	name = pasted.Trim(name)
-	if err := pasted.CheckHeaderName(name); err != nil {
-		f.Fail("is not a legal header name: " + err.Error())
+	if !httpguts.ValidHeaderFieldName(name) {
+		f.Fail(fmt.Sprintf("is not a legal header name: write %.60q with letters, digits and - only", name))
 	}
 	return name
 }
@@ -129,11 +130,11 @@ func readHeaders(f fields.Field, partial bool) *headerChange {
 			continue
 		}
 		name, value := headerName(field, name), pasted.Trim(field.NotNull().Text())
-		switch err := pasted.CheckHeaderValue(value); {
+		switch {
 		case weburl.IsReservedHeader(name):
 			field.Fail("is a reserved header, which an endpoint cannot set")
-		case err != nil:
-			field.Fail("must not contain a line break or another control character: " + err.Error())
+		case !httpguts.ValidHeaderFieldValue(value):
+			field.Fail("must not contain a line break or another control character")
 		case utf8.RuneCountInString(value) > maxHeaderValueChars:
 			field.Fail(fmt.Sprintf("must have at most %d characters", maxHeaderValueChars))
 		default:

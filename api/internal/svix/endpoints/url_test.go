@@ -9,13 +9,13 @@ import (
 var trustedRules = &targeturl.Rules{Trusted: true, MaxChars: 128}
 
 var normalForms = map[string]string{
-	"http://x.example":                      "http://x.example/",
-	"HTTPS://X.Example.:443?A=%2f":          "https://x.example/?A=%2f",
-	"http://x.example:443/a@b":              "http://x.example:443/a@b",
-	"http://x.example:8080/ä":               "http://x.example:8080/%C3%A4",
-	"http://u:p%40@[0::1]:80":               "http://u:p%40@[::1]/",
-	"https://@bücher.example":               "https://xn--bcher-kva.example/",
-	" <http://a@b:5%@x.example/50%off#c>\n": "http://a%40b:5%25@x.example/50%off",
+	"http://x.example":                    "http://x.example/",
+	"HTTPS://X.Example.:443?A=%2f":        "https://x.example/?A=%2f",
+	"http://x.example:443/a@b":            "http://x.example:443/a@b",
+	"http://x.example:8080/ä":             "http://x.example:8080/%C3%A4",
+	"http://u:p%40@[0::1]:80":             "http://u:p%40@[::1]/",
+	"https://@bücher.example":             "https://xn--bcher-kva.example/",
+	" http://a@b:5%@x.example/50%off#c\n": "http://a%40b:5%25@x.example/50%off",
 }
 
 func TestParseURLNormalizes(t *testing.T) {

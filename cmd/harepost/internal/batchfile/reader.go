@@ -70,10 +70,15 @@ type Reader struct {
 	text bytes.Buffer     // input of json
 }
 
-// NewReader returns a Reader for a file in UTF-8 or UTF-16.
+// NewReader returns a Reader for a file in UTF-8, or in UTF-16 with a byte order mark. It waits for the
+// first bytes.
 func NewReader(r io.Reader) *Reader {
 	in := bufio.NewReaderSize(&lineEndReader{in: textfile.NewReader(r)}, 64<<10)
-	return &Reader{lines: lineReader{in: in, maxBytes: MaxSendBytes, line: 1}}
+	b := &Reader{lines: lineReader{in: in, maxBytes: MaxSendBytes, line: 1}}
+	if head, _ := in.Peek(4); textfile.IsUTF16(head) { // an error comes again with the next read
+		b.err = fmt.Errorf("the file %w", textfile.ErrUnmarked)
+	}
+	return b
 }
 
 // Next returns the sends of the next request, or io.EOF at the end of the file.
@@ -260,7 +265,7 @@ func (a *arrayReader) explain(err error) error {
 	}
 	if e, ok := errors.AsType[*jsontext.SyntacticError](err); ok && !errors.Is(err, io.ErrUnexpectedEOF) {
 		offset := int(e.ByteOffset - a.from.dropped)
-		return fmt.Errorf("%s: malformed JSON after item %d of the array: %s", a.place.After(a.from.text[:offset]), a.item, jsonerror.Cause(a.from.text, offset, e.Err))
+		return fmt.Errorf("%s: malformed JSON after item %d of the array: %w", a.place.After(a.from.text[:offset]), a.item, e.Err)
 	}
 	return inLine(end, fmt.Errorf("malformed JSON: the array is not closed after item %d", a.item))
 }

@@ -89,7 +89,7 @@ func TestBatchReaderContinuesAfterMalformedObject(t *testing.T) {
 		"line 5 {\n  \"a\": 1\n}")
 	f("  {\"a\":\n"+good, "line 1 {\"a\":", "line 2 "+good)
 	f("{\n\"a\":"+strings.Repeat("[", 10_001)+"\n}\n"+good,
-		"line 1 malformed JSON: line 2, column 10004: arrays and objects are nested deeper than the limit of 10000 levels; nothing from line 1 to 3 was sent", "line 4 "+good)
+		"line 1 malformed JSON: line 2, column 10004: exceeded max depth; nothing from line 1 to 3 was sent", "line 4 "+good)
 	f(good+"\n{\n  \"target\": \"x\",\n", "line 1 "+good, "line 2 malformed JSON: line 3, column 17: it ends too early: check for a missing quote or bracket; nothing from line 2 to 3 was sent")
 }
 
@@ -107,7 +107,7 @@ func FuzzBatchReader(f *testing.F) {
 		if !slices.Equal(whole, pieces) || (err == nil) != (again == nil) {
 			t.Fatalf("read %q, %v\nbyte by byte %q, %v", whole, err, pieces, again)
 		}
-		if len(file) < 2 || file[0] != '{' || file[1] == 0 { // a malformed array stops the reader, and a zero byte means UTF-16
+		if len(file) < 2 || file[0] != '{' || file[1] == 0 { // a malformed array stops the reader, and so does UTF-16 without a mark
 			return
 		}
 		const last = `{"target":"https://a.example/"}`
@@ -126,7 +126,7 @@ func TestBatchReaderNamesLineOfError(t *testing.T) {
 		}
 	}
 	f(strings.NewReader("[{},\n{}\n{}]"), 2, "line 3, column 1: malformed JSON after item 2 of the array: invalid character '{' after array element (expecting ',' or ']')")
-	f(strings.NewReader(`[{"é":1},{"a":1,}]`), 1, "line 1, column 17: malformed JSON after item 1 of the array: a trailing comma: remove it")
+	f(strings.NewReader(`[{"é":1},{"a":1,}]`), 1, "line 1, column 17: malformed JSON after item 1 of the array: invalid character '}' at start of string (expecting '\"')")
 	f(strings.NewReader("[{},\n{},\n"), 2, "line 3: malformed JSON: the array is not closed after item 2")
 	broken := iotest.ErrReader(errors.New("input/output error"))
 	f(io.MultiReader(strings.NewReader("[{},\n{}"), broken), 2, "line 2: input/output error")

@@ -9,7 +9,6 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/cmd/harepost/internal/remote"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
-	"github.com/harepost/harepost/internal/pasted"
 )
 
 // QStashCmd implements "harepost qstash".
@@ -64,8 +63,8 @@ func (c *qstashEnvCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 		return err
 	}
 	variables := []variable{{"QSTASH_URL", api.BaseURL()}}
-	if token := pasted.Token(c.APIKey); c.AccountID == "" && strings.HasPrefix(token, "hp_") {
-		variables = append(variables, variable{"QSTASH_TOKEN", token})
+	if c.AccountID == "" && strings.HasPrefix(c.APIKey, "hp_") {
+		variables = append(variables, variable{"QSTASH_TOKEN", c.APIKey})
 	} else {
 		fmt.Fprintf(sh.Err, "QSTASH_TOKEN is left out, because it must be an API key: `harepost keys create%s` makes one.\n", c.AccountFlag())
 	}

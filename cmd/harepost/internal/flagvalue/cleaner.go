@@ -1,8 +1,10 @@
 package flagvalue
 
 import (
+	"errors"
 	"fmt"
 	"reflect"
+	"regexp"
 	"strconv"
 	"strings"
 
@@ -11,7 +13,7 @@ import (
 	"github.com/harepost/harepost/internal/pasted"
 )
 
-// cleanerOf returns the function that reads a size, number, URL or key as people paste it, from
+// cleanerOf returns the function that reads a size or number as people write it, or trims a URL or key, from
 // arguments, variables and the config file alike. For other flags it returns nil.
 func cleanerOf(f *kong.Flag) func(string) (string, error) {
 	switch {
@@ -21,15 +23,26 @@ func cleanerOf(f *kong.Flag) func(string) (string, error) {
 		return plainSizes
 	case f.Target.CanInt(), f.Target.CanUint(), f.Target.CanFloat(), f.Enum != "":
 		return func(text string) (string, error) { return pasted.Unquote(text), nil }
-	case f.Target.Kind() != reflect.String:
-		return nil
-	case isLink(f):
-		return pasted.Link
-	case isBearer(f):
-		return func(text string) (string, error) { return pasted.Token(text), nil }
+	case f.Target.Kind() == reflect.String && (isLink(f) || isBearer(f)):
+		return func(text string) (string, error) { return pasted.Trim(text), nil }
 	}
 	return nil
 }
+
+// checkBare refuses a URL in brackets or quotes, and a key with "Bearer" before it.
+func checkBare(f *kong.Flag, text string) error {
+	switch flaw := pasted.TokenFlaw(text); {
+	case f.Target.Kind() != reflect.String:
+	case isBearer(f) && flaw != "":
+		return errors.New(flaw)
+	case isLink(f) && inBrackets.MatchString(text), isLink(f) && pasted.Unquote(text) != text:
+		return fmt.Errorf("it has %s: give the URL alone", pasted.At(text, 0))
+	}
+	return nil
+}
+
+// inBrackets matches a link of Slack or Markdown, but no IPv6 address.
+var inBrackets = regexp.MustCompile(`^<|^\[.*\]\(`)
 
 // plainSize converts a size with a unit to a number of bytes.
 func plainSize(text string) (string, error) {

@@ -12,7 +12,6 @@ import (
 
 	"github.com/harepost/harepost/cmd/harepost/internal/envvar"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
-	"github.com/harepost/harepost/internal/pasted"
 )
 
 // AcceptPasted makes kong read flags as people write them, and print warnings to its standard error.
@@ -81,6 +80,9 @@ func (m *settingMapper) Decode(ctx *kong.DecodeContext, target reflect.Value) er
 	if clean := cleanerOf(m.flag); clean != nil && err == nil {
 		value, err = clean(value)
 	}
+	if err == nil && (m.resetting == nil || m.usesVariable()) {
+		err = checkBare(m.flag, value)
+	}
 	if err == nil {
 		err = m.checkRepeat(value)
 	}
@@ -138,10 +140,6 @@ func (m *settingMapper) apply(rule envvar.Rule, text string) (value, warning str
 		return readBackupTarget(rule, text)
 	case rule.Kind == envvar.Path:
 		return readPath(m.flag, rule, text)
-	case rule.Kind == envvar.URL && rule.Separator == "":
-		if _, err := pasted.Link(text); err != nil {
-			return text, "", nil // the cleaner refuses it, which needs the quotes
-		}
 	}
 	return rule.Read(text)
 }

@@ -18,20 +18,20 @@ func ReadPEM(sh *terminal.Shell, flag, value string) (text string, err error) {
 		return "", nil
 	}
 	text = value
-	if !bytes.Contains(textfile.PEM([]byte(value)), []byte(pemMarker)) {
+	if !strings.Contains(value, pemMarker) {
 		text, err = ReadBody(sh.Input(), flag, strings.TrimPrefix(value, "@"))
 	}
-	switch pem := textfile.PEM(textfile.UTF8([]byte(text))); {
+	switch {
 	case sh.Ctx.Err() != nil:
 		return "", exit.ErrInterrupted
 	case err != nil:
-		return "", exit.AsUsage(withoutFileName(flag, err))
-	case len(bytes.TrimSpace(pem)) == 0:
+		return "", exit.Usagef("%w; give a file, or PEM text that is not encoded in base64", withoutFileName(flag, err))
+	case strings.TrimSpace(text) == "":
 		return "", emptyError(flag, value)
-	case !bytes.Contains(pem, []byte(pemMarker)):
-		return "", exit.Usagef("%s has no PEM text, which has lines such as -----BEGIN CERTIFICATE-----: "+
-			"convert a .p12 or .pfx file with `openssl pkcs12 -nodes -in FILE`, and a key in DER with `openssl pkey -inform der -in FILE`", flag)
-	default:
-		return string(bytes.ToValidUTF8(pem, nil)), nil // a comment may be in any encoding
 	}
+	pem, err := textfile.PEM([]byte(text))
+	if err != nil {
+		return "", exit.Usagef("%s %w", flag, err)
+	}
+	return string(bytes.ToValidUTF8(pem, nil)), nil // a comment may be in any encoding
 }

@@ -28,7 +28,10 @@ func ReadText(sh *terminal.Shell, flag, value string) ([]byte, error) {
 			return nil, exit.AsUsage(err)
 		}
 	}
-	text := textfile.UTF8([]byte(value))
+	text, err := textfile.UTF8([]byte(value))
+	if err != nil {
+		return nil, exit.Usagef("%s %w", flag, err)
+	}
 	if !utf8.Valid(text) {
 		return nil, exit.Usagef("%s is not text in UTF-8 or UTF-16: save it as UTF-8", flag)
 	}

@@ -35,9 +35,9 @@ type certificate struct {
 	current atomic.Pointer[tls.Certificate]
 	checked atomic.Int64 // time of the last check, in Unix nanoseconds
 
-	mu         sync.Mutex // held by the handshake that reads the files
-	seen       [sha256.Size]byte
-	unreadable bool // the last read failed
+	mu        sync.Mutex // held by the handshake that reads the files
+	seen      [sha256.Size]byte
+	readError string // why the last read failed, or ""
 }
 
 // openCertificate loads the initial pair, which must be valid.
@@ -90,7 +90,7 @@ func (c *certificate) checkFiles() {
 func (c *certificate) reload() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.unreadable, c.seen = false, [sha256.Size]byte{}
+	c.readError, c.seen = "", [sha256.Size]byte{}
 	c.load()
 }
 
@@ -98,13 +98,13 @@ func (c *certificate) reload() {
 func (c *certificate) load() {
 	cert, key, err := c.read()
 	if err != nil {
-		if !c.unreadable {
+		if c.readError != err.Error() {
 			c.log.Error("the TLS certificate cannot be read, the old one stays in use: check --tls-cert and --tls-key", "error", err)
 		}
-		c.unreadable = true
+		c.readError = err.Error()
 		return
 	}
-	c.unreadable = false
+	c.readError = ""
 	sum := digest(cert, key)
 	if sum == c.seen {
 		return

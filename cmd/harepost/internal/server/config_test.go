@@ -210,7 +210,7 @@ func TestEgressCAMustHoldACertificate(t *testing.T) {
 		t.Fatal(err)
 	}
 	status, _, stderr := runHere(t, "serve", "--data-dir", t.TempDir(), "--egress-ca", file)
-	if status != exit.Usage || !strings.Contains(stderr, "contains no certificate") {
+	if status != exit.Usage || !strings.Contains(stderr, "has no PEM text") {
 		t.Errorf("status %d, stderr %q", status, stderr)
 	}
 }

@@ -96,19 +96,26 @@ func (s credentialSecrets) fill(c client.Credential) (spec client.CredentialSpec
 		spec.OAuth = o
 	}
 	if c.MTLS != nil {
-		need(!hasCertificates(s.MTLS.Identity, c.MTLS.Certificates), "mtls.identity with the original's certificates")
-		need(!hasCertificates(s.MTLS.CA, c.MTLS.CA), "mtls.ca with the original's certificates")
+		lacks = append(lacks, lackOfPEM("mtls.identity", s.MTLS.Identity, c.MTLS.Certificates)...)
+		lacks = append(lacks, lackOfPEM("mtls.ca", s.MTLS.CA, c.MTLS.CA)...)
 		spec.MTLS = &s.MTLS
 	}
 	return spec, lacks
 }
 
-// hasCertificates reports whether a PEM text has all the given certificates.
-func hasCertificates(text string, certificates []client.Certificate) bool {
+// lackOfPEM describes what a field needs, unless its text has all the given certificates.
+func lackOfPEM(field, text string, certificates []client.Certificate) []string {
+	blocks, err := textfile.PEM([]byte(text))
+	if err != nil && text != "" {
+		return []string{field + " as valid PEM (it " + err.Error() + ")"}
+	}
 	found := map[string]bool{}
-	for block, rest := pem.Decode(textfile.PEM([]byte(text))); block != nil; block, rest = pem.Decode(rest) {
+	for block, rest := pem.Decode(blocks); block != nil; block, rest = pem.Decode(rest) {
 		sum := sha256.Sum256(block.Bytes)
 		found[hex.EncodeToString(sum[:])] = true
 	}
-	return !slices.ContainsFunc(certificates, func(c client.Certificate) bool { return !found[c.Fingerprint] })
+	if slices.ContainsFunc(certificates, func(c client.Certificate) bool { return !found[c.Fingerprint] }) {
+		return []string{field + " with the original's certificates"}
+	}
+	return nil
 }

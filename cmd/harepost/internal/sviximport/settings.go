@@ -101,7 +101,8 @@ func readSettings(ctx context.Context, server *svixapi.Client, app string, e *sv
 	var ca struct{ Cert string }
 	if r.get(ctx, &ca, "own CA", "enableEndpointMtlsConfig", "/ca") && ca.Cert != "" {
 		s.ca = ca.Cert
-		for block, rest := pem.Decode(textfile.PEM([]byte(s.ca))); block != nil; block, rest = pem.Decode(rest) {
+		blocks, _ := textfile.PEM([]byte(s.ca)) // the destination refuses it with the same reason
+		for block, rest := pem.Decode(blocks); block != nil; block, rest = pem.Decode(rest) {
 			s.caFingerprints = append(s.caFingerprints, fmt.Sprintf("%x", sha256.Sum256(block.Bytes)))
 		}
 	}

@@ -3,7 +3,6 @@ package oauth
 import (
 	"bytes"
 	"cmp"
-	"compress/flate"
 	"compress/gzip"
 	"compress/zlib"
 	"fmt"
@@ -14,6 +13,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
@@ -30,6 +30,7 @@ type response struct {
 	accessToken, refreshToken string // only from a 2xx
 	seconds                   float64
 	reasons                   []string // as the server has worded them, so they may repeat a secret
+	isBinary                  bool
 }
 
 // read fills r from the body of its Result.
@@ -37,7 +38,8 @@ func (r *response) read() {
 	if r.Response == nil {
 		return
 	}
-	body := bytes.TrimSpace(textfile.UTF8(decompress(r.Response)))
+	body, err := textfile.UTF8(decompress(r.Response))
+	body, r.isBinary = bytes.TrimSpace(body), err != nil || !utf8.Valid(body)
 	fields := byPlainName(decodeFields(body))
 	r.addReasons(fields)
 	if r.Outcome == transport.Delivered {
@@ -50,20 +52,21 @@ func (r *response) read() {
 	}
 }
 
-// decompress returns the body, or as much as can be read of it. Some proxies drop Content-Encoding.
+// decompress returns the body as its Content-Encoding describes it, or as much as can be read of it.
 func decompress(r *transport.Response) []byte {
 	var from io.Reader
-	if gz, err := gzip.NewReader(bytes.NewReader(r.Body)); err == nil {
-		from = gz
-	} else if !strings.EqualFold(r.Header.Get("Content-Encoding"), "deflate") {
+	var err error
+	switch strings.ToLower(r.Header.Get("Content-Encoding")) {
+	case "gzip", "x-gzip":
+		from, err = gzip.NewReader(bytes.NewReader(r.Body))
+	case "deflate":
+		from, err = zlib.NewReader(bytes.NewReader(r.Body))
+	}
+	if from == nil || err != nil {
 		return r.Body
-	} else if from, err = zlib.NewReader(bytes.NewReader(r.Body)); err != nil {
-		from = flate.NewReader(bytes.NewReader(r.Body))
 	}
-	if text, _ := io.ReadAll(io.LimitReader(from, maxResponseBytes)); len(text) > 0 {
-		return text
-	}
-	return r.Body
+	text, _ := io.ReadAll(io.LimitReader(from, maxResponseBytes))
+	return text
 }
 
 var (
@@ -179,6 +182,8 @@ func (r *response) problem(tokenURL string, secrets []string) string {
 		return status + " in the encoding " + encoding + ", which was not requested: have it send gzip or plain text"
 	case isSuccess && whole.BodyTruncated:
 		return fmt.Sprintf("sent a response that broke off or has more than %d bytes", maxResponseBytes)
+	case isSuccess && r.isBinary:
+		return "sent a response that is not UTF-8 text: if it is compressed, its Content-Encoding is missing or wrong"
 	case isSuccess:
 		return "responded without an access_token: check the token URL"
 	}

@@ -2,7 +2,6 @@ package oauth
 
 import (
 	"bytes"
-	"compress/flate"
 	"compress/gzip"
 	"compress/zlib"
 	"encoding/base64"
@@ -37,11 +36,10 @@ func compressed[W io.WriteCloser](newWriter func(io.Writer) W, text string) stri
 func TestEveryFormOfAResponseKeepsTheRotatedToken(t *testing.T) {
 	const members = `"access_token":"t","refresh_token":"r\/2","expires_in":100`
 	const plain = "{" + members + "}"
-	rawDeflate := func(w io.Writer) *flate.Writer { z, _ := flate.NewWriter(w, 1); return z }
 	for form, r := range map[string]struct{ body, encoding string }{
 		"byte order mark": {body: "\ufeff" + plain}, "UTF-16": {body: "\xff\xfe" + strings.Join(strings.Split(plain, ""), "\x00") + "\x00"},
-		"gzip": {compressed(gzip.NewWriter, "\ufeff"+plain), "gzip"}, "undeclared gzip": {body: compressed(gzip.NewWriter, plain)}, "gzip in name only": {plain, "gzip"},
-		"zlib": {compressed(zlib.NewWriter, plain), "deflate"}, "raw deflate": {compressed(rawDeflate, plain), "deflate"},
+		"gzip": {compressed(gzip.NewWriter, "\ufeff"+plain), "gzip"}, "gzip in name only": {plain, "gzip"},
+		"zlib":        {compressed(zlib.NewWriter, plain), "deflate"},
 		"error false": {body: `{"error":false,` + members + `}`}, "other types": {body: `{"error":0,"error_description":[],"scope":["a"],` + members + `}`},
 		"Latin-1":       {body: "{\"access_token\":\"t\",\"name\":\"M\xfcller\"," + `"refresh_token":"r/2","expires_in":"100"}`},
 		"half an emoji": {body: `{"name":"\ud83d",` + members + `}`}, "a raw line break": {body: "{\"name\":\"a\nb\"," + members + "}"},
@@ -58,6 +56,13 @@ func TestEveryFormOfAResponseKeepsTheRotatedToken(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestUndeclaredCompressionIsNamed(t *testing.T) {
+	run(t, "", func(s *server) {
+		s.rawBody = []byte(compressed(gzip.NewWriter, strings.Repeat(" ", 1000)+`{"access_token":"t"}`))
+		s.want(nil, "its Content-Encoding is missing or wrong")
+	})
 }
 
 func TestErrorDoesNotReplaceTheRefreshToken(t *testing.T) {

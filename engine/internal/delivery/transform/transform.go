@@ -15,6 +15,7 @@ import (
 
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
+	"golang.org/x/net/http/httpguts"
 
 	"github.com/cespare/xxhash/v2"
 	"github.com/harepost/harepost/engine/account"
@@ -22,7 +23,6 @@ import (
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/meter"
 	"github.com/harepost/harepost/internal/credential"
-	"github.com/harepost/harepost/internal/pasted"
 	"github.com/harepost/harepost/internal/script"
 	"github.com/harepost/harepost/internal/targeturl"
 	"github.com/harepost/harepost/internal/weburl"
@@ -174,10 +174,12 @@ func (t *Transformer) setTarget(out *Output, in *Input) *script.Failure {
 func checkHeaders(headers map[string]string) *script.Failure {
 	size := 0
 	for _, name := range slices.Sorted(maps.Keys(headers)) {
-		err := cmp.Or(pasted.CheckHeaderName(name), pasted.CheckHeaderValue(headers[name]))
 		size += len(name) + len(headers[name])
-		if err != nil {
-			return invalid("a header is not legal", fmt.Sprintf("%.60q: %v", name, err))
+		if !httpguts.ValidHeaderFieldName(name) {
+			return invalid("a header is not legal", fmt.Sprintf("%.60q: write its name with letters, digits and - only", name))
+		}
+		if !httpguts.ValidHeaderFieldValue(headers[name]) {
+			return invalid("a header is not legal", fmt.Sprintf("%.60q: its value has a line break or another control character", name))
 		}
 		if weburl.IsReservedHeader(name) && !strings.EqualFold(name, "Content-Type") && !strings.EqualFold(name, "User-Agent") {
 			return invalid("a header is reserved, so a script cannot set it", fmt.Sprintf("%.60s", name))

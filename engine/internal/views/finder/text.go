@@ -41,9 +41,6 @@ type link struct {
 
 func parse(typed string) text {
 	t := text{typed: pasted.Unquote(typed)}
-	if address, err := pasted.Link(typed); err == nil {
-		t.typed = address
-	}
 	parts := strings.Fields(t.typed)
 	t.phrase = appendFolded(nil, strings.Join(parts, " "))
 	for _, part := range parts[:min(len(parts), search.MaxWords)] {
@@ -55,7 +52,7 @@ func parse(typed string) text {
 		}
 	}
 	if len(parts) == 1 && len(t.words) == 1 {
-		t.link = parseLink(strings.TrimRight(parts[0], ".,;"))
+		t.link = parseLink(strings.Trim(parts[0], "<>.,;"))
 	}
 	return t
 }

@@ -16,8 +16,7 @@ async function readPEM(file) {
   const content = new Uint8Array(await file.arrayBuffer());
   const text = new TextDecoder(content[0] === 0xff ? "utf-16le" : "utf-8").decode(content).trim();
   if (text.includes("-----BEGIN")) return text;
-  if (/^LS0tLS1CRUdJT[\w+/=\s]*$/.test(text)) return atob(text).trim(); // that begins with -----BEGIN
-  throw new Error(`${file.name} is not PEM text. Convert a .p12 or .pfx file with openssl pkcs12 -nodes -in FILE, ` +
+  throw new Error(`${file.name} is not PEM text. Decode a file that is in base64. Convert a .p12 or .pfx file with openssl pkcs12 -nodes -in FILE, ` +
     "a binary .p7b file with openssl pkcs7 -inform der -print_certs -in FILE, and a .der or .cer file with openssl x509 -inform der -in FILE.");
 }
 
