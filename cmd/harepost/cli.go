@@ -64,7 +64,7 @@ type cli struct {
 
 	Find        commands.FindCmd        `cmd:"" task:"repair" help:"Find anything by id, uid, name, event id, tag, URL or host."`
 	DeadLetters commands.DeadLettersCmd `cmd:"" task:"repair" help:"List, replay and purge dead letters."`
-	Jobs        commands.ReplaysCmd     `cmd:"" task:"repair" help:"Watch and cancel jobs: bulk operations in the background."`
+	Jobs        commands.JobsCmd        `cmd:"" task:"repair" help:"Watch and cancel jobs: bulk operations in the background."`
 	Check       offline.CheckCmd        `cmd:"" task:"repair" brief:"" help:"Verify a backup or a stopped server's data directory. Read-only."`
 	Restore     offline.RestoreCmd      `cmd:"" task:"repair" brief:"" help:"Create a data directory from a backup."`
 	Activate    commands.ActivateCmd    `cmd:"" task:"repair" brief:"" help:"Let a restored copy deliver (needs the admin token)."`
@@ -78,7 +78,7 @@ type cli struct {
 	EncryptionKey   offline.EncryptionKeyCmd    `cmd:"" help:"Generate a master key for --encryption-key-file."`
 	Completion      completionCmd               `cmd:"" help:"Print a completion script for bash, zsh or fish."`
 	Version         version.Cmd                 `cmd:"" help:"Print the version."`
-	Replays         commands.ReplaysCmd         `cmd:"" hidden:"" help:"Another name for jobs."`
+	Replays         commands.JobsCmd            `cmd:"" hidden:"" help:"Another name for jobs."`
 }
 
 // tasks are the headings of the overview that "harepost --help" prints.

@@ -15,13 +15,13 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/view"
 )
 
-// ReplaysCmd manages jobs: replays, cancellations, changes, purges, and resends and
+// JobsCmd manages jobs: replays, cancellations, changes, purges, and resends and
 // expunges of messages.
-type ReplaysCmd struct {
-	List   replaysListCmd   `cmd:"" help:"List the jobs, newest first: bulk replays, cancellations, changes, purges and expunges."`
-	Get    replaysGetCmd    `cmd:"" help:"Show a job's progress."`
-	Watch  replaysWatchCmd  `cmd:"" help:"Follow a job until it finishes. Exits with status 1 if it is canceled."`
-	Cancel replaysCancelCmd `cmd:"" help:"Stop a job. Completed changes are not undone."`
+type JobsCmd struct {
+	List   jobsListCmd   `cmd:"" help:"List the jobs, newest first: bulk replays, cancellations, changes, purges and expunges."`
+	Get    jobsGetCmd    `cmd:"" help:"Show a job's progress."`
+	Watch  jobsWatchCmd  `cmd:"" help:"Follow a job until it finishes. Exits with status 1 if it is canceled."`
+	Cancel jobsCancelCmd `cmd:"" help:"Stop a job. Completed changes are not undone."`
 }
 
 var jobsRoute = remote.At("/v1/jobs")
@@ -37,12 +37,12 @@ var jobView = view.View[client.Job]{
 	},
 }
 
-type replaysListCmd struct {
+type jobsListCmd struct {
 	remote.AccountFlags `embed:""`
 }
 
 // Run lists the jobs.
-func (c *replaysListCmd) Run(sh *terminal.Shell, api *remote.Session) error {
+func (c *jobsListCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	return jobView.List(sh, api, jobsRoute)
 }
 
@@ -75,23 +75,23 @@ func matchedText(n *int64) string {
 	return terminal.CountText(*n)
 }
 
-type replaysGetCmd struct {
+type jobsGetCmd struct {
 	remote.AccountFlags `embed:""`
 	ID                  string `arg:"" names:"job" help:"Job id (job_...), from jobs list, or its id in Svix's API (qtask_...)."`
 }
 
 // Run shows the job.
-func (c *replaysGetCmd) Run(sh *terminal.Shell, api *remote.Session) error {
+func (c *jobsGetCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	return jobView.Show(sh, api, http.MethodGet, jobsRoute.Object("job", c.ID), nil)
 }
 
-type replaysWatchCmd struct {
+type jobsWatchCmd struct {
 	remote.AccountFlags `embed:""`
 	ID                  string `arg:"" names:"job" help:"Job id (job_...), from jobs list, or its id in Svix's API (qtask_...)."`
 }
 
 // Run watches the job.
-func (c *replaysWatchCmd) Run(sh *terminal.Shell, api *remote.Session) error {
+func (c *jobsWatchCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	var j client.Job
 	if err := api.Call(sh.Ctx, http.MethodGet, jobsRoute.Object("job", c.ID), nil, &j); err != nil {
 		return err
@@ -100,13 +100,13 @@ func (c *replaysWatchCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	return err
 }
 
-type replaysCancelCmd struct {
+type jobsCancelCmd struct {
 	remote.AccountFlags `embed:""`
 	ID                  string `arg:"" names:"job" help:"Job id (job_...), from jobs list, or its id in Svix's API (qtask_...)."`
 }
 
 // Run stops the job.
-func (c *replaysCancelCmd) Run(sh *terminal.Shell, api *remote.Session) error {
+func (c *jobsCancelCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	return jobView.Show(sh, api, http.MethodPost, jobsRoute.Object("job", c.ID).Sub("/cancel"), nil)
 }
 
