@@ -7,7 +7,6 @@ import (
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/meter"
 	"github.com/harepost/harepost/engine/internal/views/stats"
-	"github.com/harepost/harepost/internal/metricdoc"
 	"github.com/harepost/harepost/scheduler"
 )
 
@@ -91,8 +90,13 @@ func (e *Engine) countFailingSchedules() ([]stats.Gauge, error) {
 
 // WriteMetrics writes the engine's metrics in Prometheus text format.
 func (e *Engine) WriteMetrics(w io.Writer) {
-	metricdoc.WriteWithFormerNames(w, e.core.Metrics.Set.WritePrometheus, e.run.WriteMetrics, e.destinations.WriteMetrics, e.customers.WriteMetrics, e.writeConditionMetrics,
-		e.census.WriteMetrics, e.queues.WriteMetrics)
+	e.core.Metrics.Set.WritePrometheus(w)
+	e.run.WriteMetrics(w)
+	e.destinations.WriteMetrics(w)
+	e.customers.WriteMetrics(w)
+	e.writeConditionMetrics(w)
+	e.census.WriteMetrics(w)
+	e.queues.WriteMetrics(w)
 }
 
 // countOverload counts a refused send if err is ErrOverloaded or ErrStorageFull.

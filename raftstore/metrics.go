@@ -5,8 +5,6 @@ import (
 	"time"
 
 	"github.com/VictoriaMetrics/metrics"
-
-	"github.com/harepost/harepost/internal/metricdoc"
 )
 
 // nodeMetrics holds a node's metrics.
@@ -56,5 +54,5 @@ func newNodeMetrics() *nodeMetrics {
 
 // WriteMetrics writes the node's metrics in the Prometheus text format.
 func (n *Node) WriteMetrics(w io.Writer) {
-	metricdoc.WriteWithFormerNames(w, n.metrics.set.WritePrometheus)
+	n.metrics.set.WritePrometheus(w)
 }

@@ -2,13 +2,11 @@
 //
 // The metrics library has no help texts, and several packages write parts of the page.
 // So metrics.txt describes all metrics in one place, each in a line of name, type and help.
-// It also lists the former names of renamed metrics.
 package metricdoc
 
 import (
 	"bytes"
 	_ "embed"
-	"io"
 	"strings"
 )
 
@@ -16,46 +14,24 @@ import (
 var catalog string
 
 // headers has the HELP and TYPE lines for the name of each sample. All samples of a
-// histogram or summary have the same lines. formerNames is keyed by the current name.
-var headers, formerNames = parseCatalog()
+// histogram or summary have the same lines.
+var headers = parseCatalog()
 
-func parseCatalog() (headers, formerNames map[string]string) {
-	headers, formerNames = map[string]string{}, map[string]string{}
-	kinds := map[string]string{}
+func parseCatalog() map[string]string {
+	headers := map[string]string{}
 	for line := range strings.Lines(catalog) {
 		if line = strings.TrimSpace(line); line == "" || line[0] == '#' {
 			continue
 		}
 		name, rest, _ := strings.Cut(line, " ")
 		kind, help, _ := strings.Cut(rest, " ")
-		current := help
-		if kind == "renamed" {
-			formerNames[current], kind, help = name, kinds[current], "Deprecated: use "+current+"."
-		}
 		header := "# HELP " + name + " " + help + "\n# TYPE " + name + " " + kind + "\n"
-		headers[name], kinds[name] = header, kind
+		headers[name] = header
 		if kind == "histogram" || kind == "summary" {
 			headers[name+"_bucket"], headers[name+"_sum"], headers[name+"_count"] = header, header, header
 		}
 	}
-	return headers, formerNames
-}
-
-// WriteWithFormerNames writes the metrics of the sources to w. It then repeats each sample of a
-// renamed counter or gauge under its former name.
-func WriteWithFormerNames(w io.Writer, sources ...func(io.Writer)) {
-	var page bytes.Buffer
-	for _, write := range sources {
-		write(&page)
-	}
-	var copies []byte
-	for line := range bytes.Lines(page.Bytes()) {
-		name, isComment := metricName(line)
-		if former, renamed := formerNames[string(name)]; renamed && !isComment {
-			copies = append(append(copies, former...), line[len(name):]...)
-		}
-	}
-	w.Write(append(page.Bytes(), copies...))
+	return headers
 }
 
 // Describe returns the page with the samples of each metric together, below its HELP and

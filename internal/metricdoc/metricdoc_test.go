@@ -1,10 +1,6 @@
 package metricdoc
 
-import (
-	"bytes"
-	"io"
-	"testing"
-)
+import "testing"
 
 func TestDescribeGroupsSamplesAndKeepsUnknownMetrics(t *testing.T) {
 	const page = `# TYPE foreign gauge
@@ -26,21 +22,6 @@ harepost_log_commit_bytes_count 4
 foreign 1
 `
 	if got := string(Describe([]byte(page))); got != want {
-		t.Errorf("got:\n%s\nwant:\n%s", got, want)
-	}
-}
-
-func TestRenamedMetricIsRepeatedAndMarkedDeprecated(t *testing.T) {
-	var page bytes.Buffer
-	WriteWithFormerNames(&page, func(w io.Writer) { io.WriteString(w, "harepost_destination_pending{destination=\"a\"} 7\n") })
-	const want = `# HELP harepost_destination_pending Pending deliveries, for the ten destinations with the largest backlog.
-# TYPE harepost_destination_pending gauge
-harepost_destination_pending{destination="a"} 7
-# HELP harepost_lane_pending Deprecated: use harepost_destination_pending.
-# TYPE harepost_lane_pending gauge
-harepost_lane_pending{destination="a"} 7
-`
-	if got := string(Describe(page.Bytes())); got != want {
 		t.Errorf("got:\n%s\nwant:\n%s", got, want)
 	}
 }

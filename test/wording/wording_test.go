@@ -27,8 +27,8 @@ var (
 	// code matches the blocks, spans and link targets of Markdown.
 	code = regexp.MustCompile("(?s)```.*?```|`[^`\n]*`|\\]\\([^)\n]*\\)")
 
-	// formerName matches the declarations that keep an old flag or metric working.
-	formerName = regexp.MustCompile(`aliases:"[^"]*"|^\w+ renamed `)
+	// formerName matches the declarations that keep an old flag working.
+	formerName = regexp.MustCompile(`aliases:"[^"]*"`)
 )
 
 // Help, errors, log messages and metric names are string literals. The console, the API's

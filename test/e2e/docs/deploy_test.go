@@ -144,7 +144,6 @@ var conditionalMetrics = map[string]bool{
 	"harepost_default":   true, // its network
 
 	// These need pending deliveries; package engine tests them.
-	"harepost_lane_pending": true, "harepost_lane_in_flight": true, "harepost_lane_oldest_due_age_seconds": true,
 	"harepost_destination_pending": true, "harepost_destination_in_flight": true, "harepost_destination_oldest_due_age_seconds": true,
 	"harepost_queue_lag": true,
 
