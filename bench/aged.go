@@ -8,12 +8,10 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/harepost/harepost/bench/internal/child"
 	"github.com/harepost/harepost/bench/internal/system"
-	"github.com/harepost/harepost/bench/report"
 )
 
 // AgedDays is the number of days that the messages of an aged store cover.
@@ -42,9 +40,6 @@ const agedRest = 5 * time.Minute
 // NewAgedStore has a system's own build write an aged store, which is deleted when the session
 // ends. It sets o.Dir.
 func (s *Session) NewAgedStore(ctx context.Context, name string, o AgedOptions) (_ *AgedStore, err error) {
-	if name == report.Against && strings.HasPrefix(s.Options.Against.Harepost, "0.2.") {
-		return nil, errors.New("release 0.2.0 cannot write an aged store: give --against 0.3.0 or later, or remove --aged")
-	}
 	a := new(AgedStore)
 	if a.dir, err = os.MkdirTemp(s.Options.Dir, "bench-*"); err != nil {
 		return nil, fmt.Errorf("create a data directory: %w", err)

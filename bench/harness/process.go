@@ -9,7 +9,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"syscall"
@@ -189,17 +188,10 @@ func (p *Process) Stop(ctx context.Context) error {
 		p.Kill()
 		return err
 	}
-	if code := p.ExitCode(); code != 0 && !p.isOldSlowStop() {
+	if p.ExitCode() != 0 {
 		return p.explain("ended with " + p.State() + " after SIGTERM")
 	}
 	return nil
-}
-
-// isOldSlowStop reports whether the process has ended with a known fault of the releases up to 0.6.0,
-// which the tests of upgrades run: on a busy machine, a slow request of another node fails a clean stop.
-func (p *Process) isOldSlowStop() bool {
-	isOld := regexp.MustCompile(`"version":"0\.[1-6]\.`).MatchString(p.Stderr.String())
-	return isOld && p.Stderr.Tail(1) == "harepost: context deadline exceeded"
 }
 
 // Kill sends SIGKILL and waits for the process to exit. It may be called more than once.

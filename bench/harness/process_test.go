@@ -48,10 +48,6 @@ func playServer(role string) (status int) {
 	if role == "stubborn" {
 		select {}
 	}
-	if version, ok := strings.CutPrefix(role, "slow "); ok {
-		fmt.Fprintf(os.Stderr, "{\"version\":%q}\nharepost: context deadline exceeded\n", version)
-		return 1
-	}
 	return 0
 }
 
@@ -115,18 +111,6 @@ func TestStopKillsAProcessThatDoesNotEnd(t *testing.T) {
 	}
 	if s.Running() || s.Process.ExitCode() != -1 {
 		t.Errorf("its state is %q, want killed", s.Process.State())
-	}
-}
-
-func TestStopExcusesASlowStopOfOldReleasesOnly(t *testing.T) {
-	for version, isExcused := range map[string]bool{"0.6.0+a3726389aee9": true, "0.7.0+test": false, "0.10.0": false} {
-		s, ctx := newTestServer(t, "slow "+version)
-		if err := s.Start(ctx); err != nil {
-			t.Fatal(err)
-		}
-		if err := s.Stop(ctx); (err == nil) != isExcused {
-			t.Errorf("%s: Stop returned %v", version, err)
-		}
 	}
 }
 

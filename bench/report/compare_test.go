@@ -223,16 +223,3 @@ func TestCompareWithSelfFindsNoChange(t *testing.T) {
 		}
 	}
 }
-
-func TestRenamedSettingIsNoDifference(t *testing.T) {
-	withSetting := func(name string) *Report {
-		r, err := Read(strings.NewReader(`{"format":1,"scenario":"restart","settings":[{"name":"` + name + `","value":"20"}]}`))
-		if err != nil {
-			t.Fatal(err)
-		}
-		return r
-	}
-	if got := strings.Join(differences(withSetting("lanes"), withSetting("destinations")), "\n"); strings.Contains(got, "setting") {
-		t.Error(got)
-	}
-}

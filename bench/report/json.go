@@ -119,11 +119,6 @@ func read(in io.Reader, maxBytes int) (*Report, error) {
 	if err := decode(text, r); err != nil {
 		return nil, err
 	}
-	for i, s := range r.Settings {
-		if s.Name == "lanes" { // the former name
-			r.Settings[i].Name = "destinations"
-		}
-	}
 	if err := r.validate(); err != nil {
 		return nil, fmt.Errorf("report: read: %w", err)
 	}
