@@ -16,6 +16,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/compose-spec/compose-go/v2/dotenv"
 	"github.com/compose-spec/compose-go/v2/loader"
 	compose "github.com/compose-spec/compose-go/v2/types"
 	"github.com/prometheus/common/model"
@@ -272,23 +273,21 @@ func subset(of, labels map[string]string) bool {
 
 var tokens = compose.Mapping{"HAREPOST_ADMIN_TOKEN": "x", "HAREPOST_JOIN_TOKEN": "y"}
 
-// loadCompose loads a file under deploy. Without a name, the project is named after its folder.
+// loadCompose loads a file under deploy.
 func loadCompose(t *testing.T, name string, env compose.Mapping) (*compose.Project, error) {
 	path, err := filepath.Abs(filepath.Join("..", "..", "deploy", name))
 	if err != nil {
 		return nil, err
 	}
 	details := compose.ConfigDetails{WorkingDir: filepath.Dir(path), ConfigFiles: []compose.ConfigFile{{Filename: path}}, Environment: env.Clone()}
-	return loader.LoadWithContext(t.Context(), details, func(o *loader.Options) { o.SetProjectName(filepath.Base(details.WorkingDir), false) })
+	return loader.LoadWithContext(t.Context(), details)
 }
 
-// New installations get volumes of their own. Those of release 0.2.0 keep theirs.
+// With another name of a volume, an installation would start empty.
 func TestComposeVolumes(t *testing.T) {
 	for name, want := range map[string]string{
 		"docker/compose.yaml":         "harepost_data",
 		"docker/compose.cluster.yaml": "harepost-cluster_certs harepost-cluster_n1 harepost-cluster_n2 harepost-cluster_n3",
-		"compose.yaml":                "deploy_data",
-		"compose.cluster.yaml":        "deploy_certs deploy_n1 deploy_n2 deploy_n3",
 	} {
 		project, err := loadCompose(t, name, tokens)
 		if err != nil {
@@ -385,19 +384,23 @@ func TestComposeAcceptsClusterFile(t *testing.T) {
 	}
 }
 
-// A .env that begins as the example gives the server every setting, also through the files of release 0.2.0.
+// A .env that begins as the example gives the server every setting.
 func TestComposePassesTheSettingsOfDotEnv(t *testing.T) {
 	dir := t.TempDir()
-	if err := os.CopyFS(dir, os.DirFS(filepath.Join("..", "..", "deploy"))); err != nil {
+	if err := os.CopyFS(dir, os.DirFS(filepath.Join("..", "..", "deploy", "docker"))); err != nil {
 		t.Fatal(err)
 	}
 	settings := append(file(t, "docker", "example.env"), "HAREPOST_ADMIN_TOKEN=x\nHAREPOST_JOIN_TOKEN=y\nHAREPOST_RATE_LIMIT=7\n"...)
-	if err := os.WriteFile(filepath.Join(dir, "docker", ".env"), settings, 0o600); err != nil {
+	if err := os.WriteFile(filepath.Join(dir, ".env"), settings, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	env, err := dotenv.Read(filepath.Join(dir, ".env")) // as Compose does
+	if err != nil {
 		t.Fatal(err)
 	}
 	for name, service := range map[string]string{"compose.yaml": "harepost", "compose.cluster.yaml": "n2"} {
-		details := compose.ConfigDetails{WorkingDir: dir, ConfigFiles: []compose.ConfigFile{{Filename: filepath.Join(dir, name)}}, Environment: compose.Mapping{}}
-		project, err := loader.LoadWithContext(t.Context(), details, func(o *loader.Options) { o.SetProjectName("deploy", false) })
+		details := compose.ConfigDetails{WorkingDir: dir, ConfigFiles: []compose.ConfigFile{{Filename: filepath.Join(dir, name)}}, Environment: env}
+		project, err := loader.LoadWithContext(t.Context(), details)
 		if err != nil {
 			t.Fatal(err)
 		}
