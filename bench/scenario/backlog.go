@@ -21,7 +21,7 @@ import (
 type Backlog struct {
 	bench.Options
 	Count    int           `name:"count" placeholder:"N" full:"10000000" quick:"50000" range:"1..67108864" help:"Pending deliveries."`
-	Lanes    int           `name:"destinations" aliases:"lanes" placeholder:"N" full:"100000" quick:"2000" range:"2..1048576" help:"Destinations; half are down and half are slow."`
+	Lanes    int           `name:"destinations" placeholder:"N" full:"100000" quick:"2000" range:"2..1048576" help:"Destinations; half are down and half are slow."`
 	Slow     string        `name:"slow" default:"delay=exp:5s" help:"Behaviour of the slow destinations."`
 	Delivery string        `name:"delivery" placeholder:"JSON" full:"{\"max_attempts\":25,\"base_delay_ms\":60000,\"max_delay_ms\":120000}" quick:"{\"max_attempts\":25,\"base_delay_ms\":2000,\"max_delay_ms\":4000,\"timeout_ms\":2000}" help:"Delivery policy of the sends."`
 	Drain    time.Duration `name:"drain" placeholder:"DURATION" full:"60s" quick:"3s" help:"Time between bringing the destinations back and killing the server."`

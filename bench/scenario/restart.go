@@ -21,7 +21,7 @@ import (
 type Restart struct {
 	bench.Options
 	Count int           `name:"count" placeholder:"N" full:"10000000" quick:"50000" range:"1..67108864" help:"Pending deliveries."`
-	Lanes int           `name:"destinations" aliases:"lanes" placeholder:"N" full:"100000" quick:"2000" range:"2..1048576" help:"Destinations; half are down and half are slow."`
+	Lanes int           `name:"destinations" placeholder:"N" full:"100000" quick:"2000" range:"2..1048576" help:"Destinations; half are down and half are slow."`
 	Drain time.Duration `name:"drain" placeholder:"DURATION" full:"20s" quick:"1s" help:"Time between bringing the destinations back and killing the server."`
 }
 

@@ -78,7 +78,6 @@ type cli struct {
 	EncryptionKey   offline.EncryptionKeyCmd    `cmd:"" help:"Generate a master key for --encryption-key-file."`
 	Completion      completionCmd               `cmd:"" help:"Print a completion script for bash, zsh or fish."`
 	Version         version.Cmd                 `cmd:"" help:"Print the version."`
-	Replays         commands.JobsCmd            `cmd:"" hidden:"" help:"Another name for jobs."`
 }
 
 // tasks are the headings of the overview that "harepost --help" prints.

@@ -3,7 +3,6 @@ package main
 import (
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -14,7 +13,6 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/cmd/harepost/internal/server"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
-	"github.com/harepost/harepost/test/cmdtest"
 )
 
 func TestUsageErrorsAreExplainedWithStatusTwo(t *testing.T) {
@@ -118,7 +116,7 @@ func TestEveryFlagHasItsVariable(t *testing.T) {
 		if f.Name == "help" {
 			return
 		}
-		if len(f.Envs) != len(cmdline.FlagNames(f)) || !strings.HasPrefix(f.Envs[0], "HAREPOST_") {
+		if len(f.Envs) != 1 || !strings.HasPrefix(f.Envs[0], "HAREPOST_") {
 			t.Errorf("%s --%s: variables %q", n.FullPath(), f.Name, f.Envs)
 			return
 		}
@@ -145,34 +143,6 @@ func TestHelpShowsDefaultsAndVariables(t *testing.T) {
 		if !strings.Contains(help, want) {
 			t.Errorf("serve --help does not show %s:\n%s", want, help)
 		}
-	}
-}
-
-func TestFormerNamesWorkAndAreHidden(t *testing.T) {
-	f := func(want int, args ...string) {
-		t.Helper()
-		if got := parsedServe(t, append([]string{"serve", "--data-dir", "x"}, args...)...).LaneConcurrency; got != want {
-			t.Errorf("%q: concurrency %d, want %d", args, got, want)
-		}
-	}
-	f(1, "--config", cmdtest.TempFile(t, "lane-concurrency = 1"))
-	t.Setenv("HAREPOST_LANE_CONCURRENCY", "2")
-	f(2, "--config", cmdtest.TempFile(t, "destination-concurrency = 1"))
-	t.Setenv("HAREPOST_DESTINATION_CONCURRENCY", "3")
-	f(3)
-	f(4, "--lane-concurrency", "4")
-	f(5, "--lane-concurrency", "4", "--destination-concurrency", "5")
-
-	both := cmdtest.TempFile(t, "retention-messages = 1d\nretain-messages = 2d")
-	if _, _, stderr := runHere(t, "serve", "--lane-concurency", "3"); !strings.Contains(stderr, `did you mean "--destination-concurrency"?`) {
-		t.Errorf("a mistyped former name got %q", stderr)
-	}
-	if status, _, stderr := runHere(t, "serve", "--config", both); status != exit.Usage || !strings.Contains(stderr, "line 2: retention-messages or retain-messages is set twice") {
-		t.Errorf("both names in a file: status %d, %s", status, stderr)
-	}
-	_, help, _ := runHere(t, "serve", "--help", "all")
-	if former := regexp.MustCompile(`(?i)lane.concurrency|retain.messages`).FindString(help); former != "" {
-		t.Errorf("the help shows %s", former)
 	}
 }
 

@@ -195,7 +195,7 @@ func flagWithValue(node *kong.Node, word string) *kong.Flag {
 	for n := node; n != nil; n = n.Parent {
 		for _, f := range n.Flags {
 			name, isLong := strings.CutPrefix(word, "--")
-			named := isLong && slices.Contains(cmdline.FlagNames(f), name) || f.Short != 0 && word == "-"+string(f.Short)
+			named := isLong && f.Name == name || f.Short != 0 && word == "-"+string(f.Short)
 			if named && !f.IsBool() {
 				return f
 			}

@@ -67,7 +67,7 @@ func TestCommandFailsWhenOutputIsLost(t *testing.T) {
 	f(us, "secret", "show", "--json")
 	f(us, "send", "https://your-app.com/")
 	f(us, "deliveries", "list", "--limit", "25")
-	f(us, "replays", "list")
+	f(us, "jobs", "list")
 	f(us, "domains", "list")
 	f(us, "version")
 	f(us, "version", "--json")

@@ -50,7 +50,7 @@ func TestCommandsNeedOnlyTheScopeOfTheirJob(t *testing.T) {
 
 	t.Setenv("HAREPOST_API_KEY", reader)
 	for _, line := range []string{
-		"deliveries list", "deliveries get " + delivery, "dead-letters list", "replays list", "destinations list", "queues list", "domains list", "audit list",
+		"deliveries list", "deliveries get " + delivery, "dead-letters list", "jobs list", "destinations list", "queues list", "domains list", "audit list",
 		"apps list", "apps get shop", "apps portal shop", "event-types list", "endpoints list shop", "endpoints get shop erp",
 		"apps top", "endpoints failing", "endpoints failing --all-accounts", "endpoints headers shop erp", "endpoints stats shop erp", "endpoints attempts shop erp",
 		"credentials list", "credentials expiring", "endpoints filter show shop erp", "endpoints filter try shop erp --event-type paid --data {}",

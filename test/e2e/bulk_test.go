@@ -47,11 +47,11 @@ func TestDeadLettersAreReplayed(t *testing.T) {
 	}
 	u.prints("rejected", exitOK, "deliveries", "get", other)
 	id := jobOf(t, done)
-	u.prints(id+"|replay|done", exitOK, "replays", "list")
-	u.prints(id+"|done 3", exitOK, "replays", "get", id)
-	u.prints(id, exitOK, "replays", "watch", id)
-	u.prints("409", exitConflict, "replays", "cancel", id)
-	u.prints("404", exitNotFound, "replays", "get", "job_0000000000000")
+	u.prints(id+"|replay|done", exitOK, "jobs", "list")
+	u.prints(id+"|done 3", exitOK, "jobs", "get", id)
+	u.prints(id, exitOK, "jobs", "watch", id)
+	u.prints("409", exitConflict, "jobs", "cancel", id)
+	u.prints("404", exitNotFound, "jobs", "get", "job_0000000000000")
 	u.prints("400", exitRefused, "dead-letters", "replay", "--status", "delivered")
 
 	u.prints(other+"|retrying", exitOK, "deliveries", "replay", other)
@@ -74,8 +74,8 @@ func TestReplayResumesAfterRestartAndStops(t *testing.T) {
 	s.Kill()
 	s = startServer(t, "--dev", "--data-dir", data)
 	u = newUser(t, s.URL, s.devKey())
-	u.prints(id+"|canceled", exitOK, "replays", "cancel", id)
-	u.prints("canceled before it finished", exitFailed, "replays", "watch", id)
+	u.prints(id+"|canceled", exitOK, "jobs", "cancel", id)
+	u.prints("canceled before it finished", exitFailed, "jobs", "watch", id)
 	l.end(t)
 }
 

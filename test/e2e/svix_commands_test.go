@@ -172,7 +172,7 @@ func TestSvixCommandsSendAndRecoverMessages(t *testing.T) {
 	u.soonPrints("2 attempts succeeded", "endpoints", "stats", "shop", "erp")
 	delivers(payload, "endpoints", "bulk-replay", "shop", "erp", "--since", "1h", "--status", "success", "--response", "2xx", "--event-type", "paid", "--channel", "eu")
 	u.prints("harepost jobs watch job_", exitOK, "endpoints", "replay-missing", "shop", "erp", "--since", "1h")
-	u.prints("resend|done", exitOK, "replays", "list")
+	u.prints("resend|done", exitOK, "jobs", "list")
 	delivers(`{"a":1}`, "endpoints", "test", "shop", "erp", "sample")
 	delivers("a=1&b\n", "messages", "send", "shop", "form.sent", "--raw", "-d", "a=1&b\n")
 

@@ -163,7 +163,7 @@ func TestRecordAtTerminalIsWhole(t *testing.T) {
 func TestInterruptedWatchPrintsHowToResume(t *testing.T) {
 	t.Parallel()
 	_, env := cmdtest.CannedAPI(t, map[string][]string{"GET /v1/jobs/job_1": {"200" + fmt.Sprintf(jobAnswer, "running", 5)}})
-	term := startAtTerminal(t, 120, env, "replays", "watch", "job_1")
+	term := startAtTerminal(t, 120, env, "jobs", "watch", "job_1")
 	cmdtest.Eventually(t, "50 %", term.screen.String)
 	term.cmd.Process.Signal(os.Interrupt)
 	status, screen := term.end()

@@ -26,9 +26,6 @@ var (
 
 	// code matches the blocks, spans and link targets of Markdown.
 	code = regexp.MustCompile("(?s)```.*?```|`[^`\n]*`|\\]\\([^)\n]*\\)")
-
-	// formerName matches the declarations that keep an old flag working.
-	formerName = regexp.MustCompile(`aliases:"[^"]*"`)
 )
 
 // Help, errors, log messages and metric names are string literals. The console, the API's
@@ -45,7 +42,7 @@ func TestUsersReadNoJargon(t *testing.T) {
 			return nil
 		}
 		for i, line := range userText(t, path) {
-			line = promised.ReplaceAllString(formerName.ReplaceAllString(line, ""), "")
+			line = promised.ReplaceAllString(line, "")
 			if m := jargon.FindStringSubmatch(line); m != nil {
 				t.Errorf("%s:%d: users read %q: say destination, term, in memory or the leader", path, i+1, m[1])
 			}
@@ -62,8 +59,7 @@ func TestUsersReadNoJargon(t *testing.T) {
 }
 
 // userText returns, line by line, the part of a file that can reach a user. Of a Go file, this is
-// its literals, except in imports and in lines whose comment says "former name". Of a page of the
-// manual, it is the prose.
+// its literals, except in imports. Of a page of the manual, it is the prose.
 func userText(t *testing.T, path string) []string {
 	isManual := slices.Contains([]string{"../../README.md", "../../CHANGELOG.md"}, path) || filepath.Dir(path) == "../../docs" && filepath.Ext(path) == ".md"
 	if !isManual && !slices.Contains([]string{".go", ".html", ".js", ".json", ".service", ".tmpl", ".txt", ".yaml", ".yml"}, filepath.Ext(path)) {
@@ -90,10 +86,7 @@ func userText(t *testing.T, path string) []string {
 	literals := make([]string, len(lines))
 	ast.Inspect(file, func(n ast.Node) bool {
 		if literal, ok := n.(*ast.BasicLit); ok {
-			i := files.Position(n.Pos()).Line - 1
-			if _, comment, _ := strings.Cut(lines[i], "// "); !strings.Contains(comment, "former name") {
-				literals[i] += " " + literal.Value
-			}
+			literals[files.Position(n.Pos()).Line-1] += " " + literal.Value
 		}
 		_, isImport := n.(*ast.ImportSpec)
 		return !isImport

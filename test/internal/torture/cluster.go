@@ -67,7 +67,7 @@ func newCluster(ctx context.Context, o *Options, net network, dns string) (_ *cl
 		n.Flags = []string{
 			"--admin-token", adminToken,
 			"--egress-allow", net.host() + "/32", "--allow-http-targets", "--dns-resolver", dns,
-			"--max-in-flight", strconv.Itoa(maxAttemptsInFlight), "--lane-concurrency", strconv.Itoa(maxAttemptsInFlight / 2),
+			"--max-in-flight", strconv.Itoa(maxAttemptsInFlight), "--destination-concurrency", strconv.Itoa(maxAttemptsInFlight / 2),
 			"--breaker-failures", "0", "--retention-finished", "5m", "--drain-timeout", "15s",
 		}
 		if o.MessageRate > 0 {

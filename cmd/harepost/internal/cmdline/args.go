@@ -45,7 +45,7 @@ func flagWords(root *kong.Node, args []string) int {
 	var known *kong.Flag
 	kong.Visit(root, func(v kong.Visitable, next kong.Next) error {
 		f, isFlag := v.(*kong.Flag)
-		hasLongName := isFlag && isLong && slices.Contains(FlagNames(f), name)
+		hasLongName := isFlag && isLong && f.Name == name
 		hasShortName := isFlag && !isLong && f.Short != 0 && args[0] == "-"+string(f.Short)
 		if hasLongName || hasShortName {
 			known = f

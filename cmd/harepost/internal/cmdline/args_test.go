@@ -14,7 +14,7 @@ func TestFlagsMayPrecedeCommand(t *testing.T) {
 	var c struct {
 		Help  HelpFlag `short:"h"`
 		Serve struct {
-			Concurrency int `aliases:"lane-concurrency"`
+			Concurrency int
 		} `cmd:""`
 		Send struct {
 			Method string `short:"X"`
@@ -42,7 +42,7 @@ func TestFlagsMayPrecedeCommand(t *testing.T) {
 	f("send -X PUT send --json", "-X", "PUT", "send", "send", "--json")
 	f("send https://a.example/ -d x", "send", "https://a.example/", "-d", "x")
 	f("send -- --url", "send", "--", "--url")
-	f("serve --lane-concurrency 3", "--lane-concurrency", "3", "serve")
+	f("serve --concurrency 3", "--concurrency", "3", "serve")
 	f("--nope x", "--nope", "x")
 	f("--help")
 	f("--help", "help")

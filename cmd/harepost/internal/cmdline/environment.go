@@ -20,8 +20,6 @@ const variablePrefix = "HAREPOST_"
 // nameEnvironment assigns an environment variable to every flag whose tag names none:
 // HAREPOST_<FLAG> for serve, and HAREPOST_<COMMAND>_<FLAG> for other commands. The prefix keeps
 // client variables such as HAREPOST_SEND_DATA apart from server settings.
-//
-// A renamed flag keeps the variable of its former name, which applies if the new one is not set.
 func nameEnvironment(k *kong.Kong) error {
 	return kong.Visit(k.Model, func(node kong.Visitable, next kong.Next) error {
 		n, ok := node.(*kong.Node)
@@ -32,9 +30,7 @@ func nameEnvironment(k *kong.Kong) error {
 			if f.Name == "help" || len(f.Envs) > 0 {
 				continue
 			}
-			for _, name := range FlagNames(f) {
-				f.Envs = append(f.Envs, environmentName(n, name))
-			}
+			f.Envs = []string{environmentName(n, f.Name)}
 			f.Tag.Envs = f.Envs
 		}
 		return next(nil)

@@ -26,13 +26,6 @@ func (HelpFlag) BeforeReset(ctx *kong.Context) error {
 	return errHelpShown
 }
 
-// helpWithoutFormerNames returns a flag's help text with only its current variable.
-func helpWithoutFormerNames(v *kong.Value) string {
-	shown := *v
-	shown.Tag = &kong.Tag{Envs: v.Tag.Envs[:min(1, len(v.Tag.Envs))]}
-	return kong.DefaultHelpValueFormatter(&shown)
-}
-
 // synonyms are the commands that read, by the words that people try for them.
 var synonyms = map[string]string{"get": "show", "show": "get", "test": "try"}
 
@@ -48,19 +41,4 @@ func suggestSynonym(err error) error {
 		return fmt.Errorf("unexpected argument %s, did you mean %q?", word, synonyms[word])
 	}
 	return err
-}
-
-// suggestCurrentNames replaces a flag's former name in kong's "did you mean", since help hides it.
-func suggestCurrentNames(err error) error {
-	parsing, ok := errors.AsType[*kong.ParseError](err)
-	if !ok || !strings.HasPrefix(err.Error(), "unknown flag") {
-		return err
-	}
-	text := err.Error()
-	for _, f := range parsing.Context.Flags() {
-		for _, former := range f.Aliases {
-			text = strings.ReplaceAll(text, `"--`+former+`"`, `"--`+f.Name+`"`)
-		}
-	}
-	return errors.New(text)
 }

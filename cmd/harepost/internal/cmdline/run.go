@@ -35,7 +35,7 @@ func Run(sh *terminal.Shell, grammar any, args []string, options ...kong.Option)
 	case errors.Is(err, errHelpShown):
 		err = nil
 	case err != nil:
-		err = explainParseError(suggestCurrentNames(suggestSynonym(err)), commandOf(parser.Model.Node, args))
+		err = explainParseError(suggestSynonym(err), commandOf(parser.Model.Node, args))
 		err = exit.AsUsage(suggestCron(suggestTarget(err, args), args))
 	default:
 		err = runSelected(sh, kctx)
@@ -96,7 +96,6 @@ func Options(sh *terminal.Shell) []kong.Option {
 		kong.NoDefaultHelp(),
 		kong.ConfigureHelp(kong.HelpOptions{Compact: true, WrapUpperBound: 110}),
 		kong.PostBuild(nameEnvironment),
-		kong.ValueFormatter(helpWithoutFormerNames),
 		flagvalue.DurationMapper,
 		flagvalue.AcceptPasted,
 		kong.Bind(sh),

@@ -27,7 +27,7 @@ type Cmd struct {
 	Tolerance  time.Duration `name:"tolerance" default:"5m" help:"Maximum age of a signature."`
 	Status     int           `name:"status" default:"200" help:"HTTP status to respond with, 200 to 599."`
 	FailFirst  int           `name:"fail-first" default:"0" help:"Fail the first N attempts of each delivery."`
-	Fail       float64       `name:"fail" aliases:"fail-rate" default:"0" help:"Fail this fraction of the remaining requests at random, 0 to 1."`
+	Fail       float64       `name:"fail" default:"0" help:"Fail this fraction of the remaining requests at random, 0 to 1."`
 	FailStatus int           `name:"fail-status" default:"503" help:"HTTP status of simulated failures."`
 	RetryAfter wholeSeconds  `name:"retry-after" default:"0s" help:"Retry-After header for non-2xx responses, in whole seconds (5 or 5s). 0 omits it."`
 	Seed       uint64        `name:"seed" default:"0" help:"Random seed for --fail. 0 picks one and prints it."`

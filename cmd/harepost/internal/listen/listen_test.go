@@ -204,7 +204,7 @@ func TestListenFailsTheFirstAttemptsOfEveryDelivery(t *testing.T) {
 func TestListenRandomFailuresFollowSeed(t *testing.T) {
 	t.Parallel()
 	pattern := func() string {
-		l := startListen(t, "--fail-rate", "0.5", "--seed", "7")
+		l := startListen(t, "--fail", "0.5", "--seed", "7")
 		var statuses strings.Builder
 		for i := range 40 {
 			fmt.Fprintf(&statuses, "%d ", l.post(t, "/", "", "", i+1).StatusCode)

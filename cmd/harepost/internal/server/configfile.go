@@ -97,7 +97,7 @@ func (c *Cmd) adviseSetting(flag, value string) string {
 
 func findFlag(node *kong.Node, name string) *kong.Flag {
 	for _, f := range node.Flags {
-		if f.Name == name || slices.Contains(f.Aliases, name) {
+		if f.Name == name {
 			return f
 		}
 	}
@@ -124,8 +124,8 @@ type setting struct {
 
 // parseConfigFile parses "flag = value" lines. Empty lines are skipped. A # at the start of a line
 // or after white space begins a comment, except inside quotes. Names are case-insensitive and may
-// use underscores for dashes. An unknown flag is an error, as is a flag that is set twice, by
-// either of its names; only source adds up.
+// use underscores for dashes. An unknown flag is an error, as is a flag that is set twice; only
+// source adds up.
 //
 // Kong's TOML and YAML loaders cannot replace this: existing files have unquoted values and are
 // valid in neither format. Values are validated here so that errors can name the line.
@@ -162,8 +162,7 @@ func addSetting(settings map[string]setting, line string, number int, node *kong
 	}
 	first, repeated := settings[flag.Name]
 	if repeated && flag.Name != "source" {
-		names := strings.Join(append([]string{flag.Name}, flag.Aliases...), " or ")
-		return fmt.Errorf("line %d: %s is set twice, first in line %d", number, names, first.line)
+		return fmt.Errorf("line %d: %s is set twice, first in line %d", number, flag.Name, first.line)
 	}
 	value, err := configValue(whole)
 	mayBeSecret := flag.PlaceHolder == "SECRET" || flag.PlaceHolder == "TOKEN" || strings.Contains(whole, "://") || strings.Contains(whole, "@")

@@ -3,7 +3,6 @@ package server
 import (
 	"fmt"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
@@ -18,11 +17,9 @@ func TestConfigKeysAreAsExpected(t *testing.T) {
 	items := expected.Items{}
 	file := filepath.Join(t.TempDir(), "harepost.conf")
 	for _, flag := range serveFlags(t, file, "") {
-		for _, name := range append(slices.Clone(flag.Aliases), flag.Name) {
-			set := serveFlags(t, file, name+" = "+otherValue(flag))
-			if set != nil && fmt.Sprint(set[flag.Name].Target) != fmt.Sprint(flag.Target) {
-				items.Add(name)
-			}
+		set := serveFlags(t, file, flag.Name+" = "+otherValue(flag))
+		if set != nil && fmt.Sprint(set[flag.Name].Target) != fmt.Sprint(flag.Target) {
+			items.Add(flag.Name)
 		}
 	}
 	expected.File(t, "config-keys.txt", items.String())
