@@ -23,7 +23,7 @@ func main() {
 	}
 	timezone.SetLocal()
 	ctx, stop := context.WithCancel(context.Background())
-	sh := &terminal.Shell{Ctx: ctx, In: os.Stdin, Out: os.Stdout, Err: os.Stderr, Signals: terminal.HandleSignals(stop)}
+	sh := &terminal.Shell{Ctx: ctx, In: os.Stdin, Out: os.Stdout, Err: os.Stderr, Environ: os.Environ(), Signals: terminal.HandleSignals(stop)}
 	status := run(sh, os.Args[1:])
 	stop()
 	os.Exit(status)

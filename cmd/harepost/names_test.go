@@ -317,16 +317,6 @@ func TestMistakesGetAdvice(t *testing.T) {
 	s.run("messages send acme order.paid -d <order/>", exit.Usage, "add --raw")
 	s.run("serve --config "+cmdtest.TempFile(t, "data_dri = x"), exit.Usage, `did you mean "data-dir"?`)
 
-	t.Setenv("HAREPOST_APIKEY", "x")
-	t.Setenv("HAREPOST_DATADIR", "x")
-	s.run("apps list", exit.OK, `warning: the variable HAREPOST_APIKEY is ignored; did you mean "HAREPOST_API_KEY"?`)
-	s.run("serve", exit.Usage, `did you mean "HAREPOST_DATA_DIR"?`)
-	t.Setenv("HAREPOST_PORT", "tcp://10.0.0.1:8080")
-	t.Setenv("HAREPOST_LANE_CONCURRENCY", "1")
-	if _, _, stderr := runHere(t, "serve"); strings.Count(stderr, "warning") != 1 {
-		t.Errorf("warnings about other variables: %s", stderr)
-	}
-
 	t.Setenv("HAREPOST_API_KEY", strings.TrimSpace(s.run("svix token --account-id live", exit.OK)))
 	s.run("apps get Acme-Shop", exit.OK, s.app)
 	s.run("deliveries list", exit.NotAllowed, "this is a Svix token")

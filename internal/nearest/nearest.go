@@ -48,6 +48,31 @@ func Mistyped(text string, names []string) []string {
 	return near[:min(len(near), maxSuggestions)]
 }
 
+// ByWords returns up to three names that share words with text, as a renamed or guessed setting does.
+// Words end at "-" and "_". The name with the most letters in shared words comes first, and among
+// equals the one with the smallest distance.
+func ByWords(text string, names []string) []string {
+	if len(text) > maxChars {
+		return nil
+	}
+	words := func(name string) []string {
+		return strings.FieldsFunc(strings.ToLower(name), func(c rune) bool { return c == '-' || c == '_' })
+	}
+	typed := words(text)
+	shared := func(name string) (letters int) {
+		for _, word := range words(name) {
+			if slices.Contains(typed, word) {
+				letters += len(word)
+			}
+		}
+		return letters
+	}
+	far := func(name string) int { return distance([]rune(strings.ToLower(text)), []rune(strings.ToLower(name))) }
+	near := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return shared(name) == 0 })
+	slices.SortStableFunc(near, func(a, b string) int { return cmp.Or(shared(b)-shared(a), far(a)-far(b)) })
+	return near[:min(len(near), maxSuggestions)]
+}
+
 // distance counts the insertions, deletions, replacements and swaps of neighbours that turn a into b.
 func distance(a, b []rune) int {
 	older, previous, row := make([]int, len(b)+1), make([]int, len(b)+1), make([]int, len(b)+1)

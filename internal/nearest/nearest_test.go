@@ -24,3 +24,17 @@ func TestNamesAreTypingErrorsOrElseParts(t *testing.T) {
 		}
 	}
 }
+
+func TestByWordsPrefersLongWordsAndThenSmallDistance(t *testing.T) {
+	names := []string{"rate-limit", "memory-budget-bytes", "backup-interval", "backup-to", "data-dir", "backup-keep-days", "backup-log-interval"}
+	for text, want := range map[string]string{
+		"MEMORY_LIMIT": "memory-budget-bytes,rate-limit",
+		"backup-dir":   "backup-to,backup-interval,backup-keep-days",
+		"datadir":      "",
+		"":             "",
+	} {
+		if got := strings.Join(ByWords(text, names), ","); got != want {
+			t.Errorf("%q: %q, want %q", text, got, want)
+		}
+	}
+}

@@ -51,6 +51,15 @@ func TestDevKeyWorksAfterRestart(t *testing.T) {
 	}
 }
 
+func TestServeRefusesUnknownVariableBeforeItTouchesData(t *testing.T) {
+	t.Parallel()
+	dir := filepath.Join(t.TempDir(), "data")
+	r := runProcess(t, []string{"HAREPOST_RETAIN_MESSAGES=8760h"}, "serve", "--data-dir", dir, "--listen", "127.0.0.1:0")
+	if _, err := os.Stat(dir); err == nil || r.Status != exitUsage || !strings.Contains(r.Stderr, "HAREPOST_RETENTION_MESSAGES") {
+		t.Errorf("exit status %d, and the directory's error is %v:\n%s", r.Status, err, r.Stderr)
+	}
+}
+
 func TestServeRefusesDirectoryOfRunningServer(t *testing.T) {
 	t.Parallel()
 	first := startServer(t, "--dev")

@@ -91,7 +91,8 @@ def main(source, *pytest_args):
     program, admin_token = os.environ["HAREPOST_TEST_PROGRAM"], secrets.token_hex(16)
     with tempfile.TemporaryDirectory() as folder, subprocess.Popen(
         [program, "serve", "--listen=127.0.0.1:8080", f"--data-dir={folder}/data", f"--admin-token={admin_token}", "--log-level=warn"]
-        + ["--dns-resolver=127.0.0.1:53", "--egress-allow=127.0.0.1/32", f"--egress-ca={start_stand_ins(folder)}"]
+        + ["--dns-resolver=127.0.0.1:53", "--egress-allow=127.0.0.1/32", f"--egress-ca={start_stand_ins(folder)}"],
+        env={"HAREPOST_TEST_EMPTY_DISK": "true"},  # it would refuse the variables that configure the tests
     ) as server:
         try:
             account = {"HAREPOST_URL": URL, "HAREPOST_API_KEY": create_account(server, admin_token)}

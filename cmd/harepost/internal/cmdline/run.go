@@ -20,22 +20,26 @@ func Run(sh *terminal.Shell, grammar any, args []string, options ...kong.Option)
 	ctx, stop := context.WithCancel(sh.Ctx)
 	defer stop()
 	out := terminal.NewOutput(sh.Out, stop)
-	sh = &terminal.Shell{Ctx: ctx, In: sh.In, Out: out, Err: sh.Err, Signals: sh.Signals}
+	sh = &terminal.Shell{Ctx: ctx, In: sh.In, Out: out, Err: sh.Err, Environ: sh.Environ, Signals: sh.Signals}
 	parser, err := kong.New(grammar, append(Options(sh), options...)...)
 	if err != nil {
 		panic(fmt.Sprintf("harepost: command line definition: %v", err)) // a mistake in our own tags
 	}
 	args, _ = cutFlagGroup(parser.Model.Node, orderArgs(parser.Model.Node, args)) // Overview reads the group
 	kctx, err := parse(parser, joinNegatives(args))
+	command := commandOf(parser.Model.Node, args)
+	var unread error
 	if !errors.Is(err, errHelpShown) {
-		printWarnings(sh, warnings, commandOf(parser.Model.Node, args))
-		warnOfVariables(sh, grammar, commandOf(parser.Model.Node, args))
+		printWarnings(sh, warnings, command)
+		unread = checkVariables(sh, grammar, command)
 	}
 	switch {
 	case errors.Is(err, errHelpShown):
 		err = nil
+	case unread != nil:
+		err = exit.AsUsage(unread) // it may be why a required flag is missing
 	case err != nil:
-		err = explainParseError(suggestSynonym(err), commandOf(parser.Model.Node, args))
+		err = explainParseError(suggestSynonym(err), command)
 		err = exit.AsUsage(suggestCron(suggestTarget(err, args), args))
 	default:
 		err = runSelected(sh, kctx)
@@ -44,7 +48,7 @@ func Run(sh *terminal.Shell, grammar any, args []string, options ...kong.Option)
 	if err != nil && !exit.Silent(err) {
 		fmt.Fprintf(sh.Err, "harepost: %s\n", terminal.PrintableLines(maskArgs(err.Error(), args)))
 		if exit.StatusOf(err) == exit.Usage {
-			fmt.Fprintf(sh.Err, "Run \"%s --help\" for usage.\n", commandPath(commandOf(parser.Model.Node, args)))
+			fmt.Fprintf(sh.Err, "Run \"%s --help\" for usage.\n", commandPath(command))
 		}
 	}
 	return exit.StatusOf(err)

@@ -112,7 +112,11 @@ func nearFlags(node *kong.Node, name string) []string {
 			names = append(names, f.Name)
 		}
 	}
-	return nearest.Names(strings.TrimLeft(strings.TrimPrefix(name, "harepost-"), "-"), names)
+	name = strings.TrimLeft(strings.TrimPrefix(name, "harepost-"), "-")
+	if near := nearest.Names(name, names); len(near) > 0 {
+		return near
+	}
+	return nearest.ByWords(name, names)
 }
 
 // A setting is one "flag = value" line of a configuration file.

@@ -105,6 +105,8 @@ func TestConfigFileMistakesAreNamedByLine(t *testing.T) {
 		}
 	}
 	f(`line 2: there is no flag "listne"`, "data-dir = x\nlistne = 127.0.0.1:1\n")
+	f(`line 2: there is no flag "retain-messages"; did you mean "retention-messages"?`, "data-dir = x\nretain-messages = 8760h\n")
+	f(`there is no flag "lane-concurrency"; did you mean "destination-concurrency"?`, "lane-concurrency = 1\n")
 	f("line 1 is not", "data-dir\n")
 	f("line 3: data-dir is set twice", "data-dir = x\n\ndata-dir = y\n")
 	f(`there is no flag "config"`, "config = other\n")

@@ -79,25 +79,15 @@ func TestServerRefusesToStartEmptyAfterTheQuotesAreRemoved(t *testing.T) {
 	}
 }
 
-func TestServerWarnsOfGuessedVariablesAndOfWhatACorrectionChanges(t *testing.T) {
+func TestServerWarnsOfWhatACorrectionChanges(t *testing.T) {
 	inNewDirectory(t)
 	must.NoError(t, os.Mkdir(`"backups"`, 0o700))
-	for name, value := range map[string]string{
-		"MEMORY_LIMIT": "1GiB", "BACKUP_DIR": "/backups", "CLUSTER_SERVICE_HOST": "127.0.0.1", "CLUSTER_PORT_80_TCP": "tcp://127.0.0.1:80",
-		"BACKUP_TO": "backups", "ADMIN_TOKEN": `"a-token-that-is-long-enough"`,
-	} {
-		t.Setenv("HAREPOST_"+name, value)
-	}
+	t.Setenv("HAREPOST_BACKUP_TO", "backups")
+	t.Setenv("HAREPOST_ADMIN_TOKEN", `"a-token-that-is-long-enough"`)
 	_, log := startAndStop(t, "--data-dir=data")
-	for text, want := range map[string]bool{
-		`HAREPOST_MEMORY_LIMIT is ignored; did you mean "HAREPOST_MEMORY_BUDGET_BYTES"`: true,
-		`HAREPOST_BACKUP_DIR is ignored; did you mean "HAREPOST_BACKUP_TO"`:             true,
-		"HAREPOST_BACKUP_TO was taken literally":                                        true,
-		"revokes the operator tokens":                                                   true,
-		"HAREPOST_CLUSTER_":                                                             false,
-	} {
-		if strings.Contains(log, text) != want {
-			t.Errorf("the log has %q: want %t\n%s", text, want, log)
+	for _, want := range []string{"HAREPOST_BACKUP_TO was taken literally", "revokes the operator tokens"} {
+		if !strings.Contains(log, want) {
+			t.Errorf("the log lacks %q:\n%s", want, log)
 		}
 	}
 }

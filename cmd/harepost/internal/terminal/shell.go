@@ -15,6 +15,10 @@ type Shell struct {
 	Out io.Writer // results
 	Err io.Writer // logs, warnings and errors
 
+	// Environ has the NAME=value pairs that are checked for unknown names. A test leaves out those
+	// that configure the tests. Flags read their values from the process.
+	Environ []string
+
 	Signals *SignalHandler // nil if the command receives no signals
 }
 

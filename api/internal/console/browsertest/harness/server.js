@@ -19,10 +19,13 @@ export async function startServer(...flags) {
   const kept = flags.find((flag) => flag.startsWith("--data-dir="))?.replace("--data-dir=", "");
   const dir = kept ?? mkdtempSync(join(tmpdir(), "harepost-browser-"));
   const adminToken = randomUUID();
+  // The server would refuse the variables that configure the tests.
+  const inherited = Object.entries(process.env).filter(([name]) => !name.startsWith("HAREPOST_"));
+  const env = { ...Object.fromEntries(inherited), HAREPOST_TEST_EMPTY_DISK: "true" };
   const child = spawn(program, [
     "serve", "--dev", "--listen=127.0.0.1:0", "--log-format=json", `--data-dir=${dir}`,
     `--admin-token=${adminToken}`, `--dns-resolver=${await startNameServer()}`, ...flags,
-  ], { stdio: ["ignore", "ignore", "pipe"] });
+  ], { env, stdio: ["ignore", "ignore", "pipe"] });
   const closed = new Promise((resolve) => child.on("close", resolve));
   process.on("exit", () => child.kill("SIGKILL")); // also if the test file fails to load
 

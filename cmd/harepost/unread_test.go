@@ -1,0 +1,120 @@
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/harepost/harepost/cmd/harepost/internal/exit"
+	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+	"github.com/harepost/harepost/test/must"
+)
+
+// runAmong runs a command that checks the names in environ. It returns the status and all output.
+func runAmong(t *testing.T, environ []string, args ...string) (status int, output string) {
+	var text strings.Builder
+	status = run(&terminal.Shell{Ctx: t.Context(), Out: &text, Err: &text, Environ: environ}, args)
+	return status, text.String()
+}
+
+func checkAmong(t *testing.T, environ ...string) (status int, output string) {
+	return runAmong(t, environ, "serve", "--check", "--data-dir", "x")
+}
+
+func TestServeRefusesAVariableThatNoCommandReads(t *testing.T) {
+	t.Parallel()
+	for pair, near := range map[string]string{
+		"HAREPOST_RETAIN_MESSAGES=hush":    "HAREPOST_RETENTION_MESSAGES",
+		"HAREPOST_LANE_CONCURRENCY=hush":   "HAREPOST_DESTINATION_CONCURRENCY",
+		"HAREPOST_ENCRYPTION_KEYFILE=hush": "HAREPOST_ENCRYPTION_KEY_FILE",
+		"HAREPOST_MEMORY_LIMIT=hush":       "HAREPOST_MEMORY_BUDGET_BYTES",
+		"HAREPOST_BACKUP_DIR=":             "HAREPOST_BACKUP_TO",
+		"HAREPOST_data_dir=hush":           "HAREPOST_DATA_DIR",
+		"HAREPOST_APIKEY=hush":             "HAREPOST_API_KEY",
+		"HAREPOST_TEST_PROGRAM=hush":       "",
+
+		// These resemble the variables of a service.
+		"HAREPOST_PORT=8080":     "",
+		"HAREPOST_NODE_NAME=n1":  "HAREPOST_NODE_ID",
+		"HAREPOST_ENV_MODE=hush": "",
+	} {
+		name, _, _ := strings.Cut(pair, "=")
+		want := "harepost: no command reads the variable " + name + ": remove or rename it"
+		if near != "" {
+			want += `; did you mean "` + near + `"?`
+		}
+		if status, output := checkAmong(t, pair); status != exit.Usage || !strings.HasPrefix(output, want+"\n") || strings.Contains(output, "hush") {
+			t.Errorf("%s: status %d, %s", pair, status, output)
+		}
+	}
+}
+
+func TestServeRefusesANameWithTextAroundIt(t *testing.T) {
+	t.Parallel()
+	for _, form := range []string{"export %s=hush", "\ufeff%s=hush", "%s =hush", `"%s=hush"`, "%s: hush=="} {
+		pair := strings.Replace(form, "%s", "HAREPOST_ADMIN_TOKEN", 1)
+		status, output := checkAmong(t, pair)
+		if status != exit.Usage || !strings.Contains(output, "HAREPOST_ADMIN_TOKEN has other characters") || strings.Contains(output, "hush") {
+			t.Errorf("%q: status %d, %s", pair, status, output)
+		}
+	}
+}
+
+func TestUnreadVariablesStopOnlyServe(t *testing.T) {
+	t.Parallel()
+	environ := []string{"HAREPOST_DATADIR=x", "HAREPOST_JSOM=true"}
+	for line, want := range map[string]struct {
+		status int
+		text   string
+	}{
+		"serve":        {exit.Usage, "\"HAREPOST_DATA_DIR\"?\nno command reads the variable HAREPOST_JSOM"}, // all of them, before the missing flag
+		"serve --help": {exit.OK, "--data-dir"},
+		"version":      {exit.OK, `warning: the variable HAREPOST_JSOM is ignored; did you mean "HAREPOST_JSON"?`},
+	} {
+		if status, output := runAmong(t, environ, strings.Fields(line)...); status != want.status || !strings.Contains(output, want.text) {
+			t.Errorf("%s: status %d, %s", line, status, output)
+		}
+	}
+}
+
+func TestServeAcceptsTheVariablesOfServices(t *testing.T) {
+	t.Parallel()
+	for _, service := range []string{"HAREPOST", "HAREPOST_HEADLESS", "HAREPOST_INBOX", "HAREPOST_V1.2"} {
+		var environ []string
+		for _, pair := range []string{
+			// Kubernetes
+			"SERVICE_HOST=10.96.0.7", "SERVICE_PORT=8080", "SERVICE_PORT_HTTP_API=8080", "PORT=tcp://10.96.0.7:8080",
+			"PORT_8080_TCP=tcp://[fd00::7]:8080", "PORT_8080_TCP_PROTO=tcp", "PORT_53_UDP_PORT=53", "PORT_9_SCTP_ADDR=10.96.0.7",
+			// only Docker's links
+			"NAME=/new/harepost", "PORT_8080_TCP_START=tcp://172.17.0.2:8080", "PORT_8080_TCP_PORT_END=8082", "ENV_HAREPOST_DATA_DIR=/data",
+		} {
+			environ = append(environ, service+"_"+pair)
+		}
+		if status, output := checkAmong(t, environ...); status != exit.OK {
+			t.Errorf("status %d, %s", status, output)
+		}
+	}
+}
+
+func TestServeAcceptsEveryVariableOfTheManualAndTheDeployments(t *testing.T) {
+	t.Parallel()
+	environ := []string{"HAREPOST_TEST_EMPTY_DISK=true"} // which bench and demo set
+	for _, pattern := range []string{"README.md", "docs/*.md", "deploy/Dockerfile", "deploy/*/*.*", "deploy/helm/harepost/*.yaml", "deploy/helm/harepost/*/*.yaml"} {
+		files, _ := filepath.Glob("../../" + pattern)
+		must.Equal(t, "there are files "+pattern, len(files) > 0, true)
+		for _, file := range files {
+			text, err := os.ReadFile(file)
+			must.NoError(t, err)
+			for _, name := range regexp.MustCompile(`\bHAREPOST_\w+`).FindAllString(string(text), -1) {
+				environ = append(environ, name+"=")
+			}
+		}
+	}
+	slices.Sort(environ)
+	if status, output := checkAmong(t, slices.Compact(environ)...); status != exit.OK {
+		t.Errorf("status %d, %s", status, output)
+	}
+}
