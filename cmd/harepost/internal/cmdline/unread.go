@@ -29,14 +29,14 @@ func checkVariables(sh *terminal.Shell, grammar any, command *kong.Node) error {
 	}
 	// The parser's model may have only one command. The whole model takes longer to build.
 	whole := kong.Must(reflect.New(reflect.TypeOf(grammar).Elem()).Interface(), Options(&terminal.Shell{})...)
-	known := append(variablesOf(whole.Model.Node), strings.TrimPrefix(osfile.EmptyDiskVariable, variablePrefix))
+	known := variablesOf(whole.Model.Node)
 
 	var mistakes []error
 	for _, v := range suspects {
 		switch {
 		case v.isMalformed && command.Name == "serve":
 			mistakes = append(mistakes, fmt.Errorf("the variable %s%s has other characters beside its name: write NAME=value", variablePrefix, v.name))
-		case v.isMalformed, slices.Contains(known, v.name): // envvar.Tidy warns of the former
+		case v.isMalformed, slices.Contains(known, v.name): // envvar.Tidy warns of a malformed name
 		case command.Name == "serve":
 			mistakes = append(mistakes, fmt.Errorf("no command reads the variable %s%s: remove or rename it%s", variablePrefix, v.name, suggestVariable(v.name, own, known)))
 		default:
@@ -55,10 +55,11 @@ type variable struct {
 var variableName = regexp.MustCompile(`^\W*(?:export\s+)?` + variablePrefix + `([\w.-]*)`)
 
 // otherVariables returns the HAREPOST_ variables that neither the command nor a service's link explains.
+// The server reads osfile.EmptyDiskVariable without a flag.
 func otherVariables(environ, own []string) (others []variable) {
 	for _, pair := range environ {
 		m := variableName.FindStringSubmatch(pair)
-		if m == nil || isOfService(pair, environ) {
+		if m == nil || m[0] == osfile.EmptyDiskVariable || isOfService(pair, environ) {
 			continue
 		}
 		v := variable{name: m[1], isMalformed: !strings.HasPrefix(pair, variablePrefix+m[1]+"=")}
