@@ -11,7 +11,7 @@ import (
 
 // doors are the types through which callers reach the services. Each lists the methods that callers
 // need, and the service documents them. An alias of the service would export all its methods for
-// ever. A door with the field engine also has methods in deprecated.go.
+// ever.
 //
 // go doc hides the methods of an unexported interface, so each door's comment names them. The interfaces
 // stay unexported, because an exported one could never gain a method.
@@ -26,8 +26,8 @@ type doors struct {
 
 func (e *Engine) newDoors() doors {
 	return doors{
-		Catalog{e.catalog, e}, Messages{e.messages, e}, History{e.history},
-		Queues{e.queues}, Schedules{e.schedules, e}, Receivers{e.receivers, e},
+		Catalog{e.catalog}, Messages{e.messages}, History{e.history},
+		Queues{e.queues}, Schedules{e.schedules}, Receivers{e.receivers},
 	}
 }
 
@@ -62,7 +62,6 @@ func (e *Engine) Receivers() *Receivers { return &e.doors.receivers }
 //   - OrgName, AccountOfOrgName, TokenSecret, StoredTokenSecret, Response, SaveResponse
 type Catalog struct {
 	catalogMethods
-	engine *Engine
 }
 
 type catalogMethods interface {
@@ -105,7 +104,6 @@ type catalogMethods interface {
 //   - Create, SendExample, SendTest, Resend, AwaitCreations
 type Messages struct {
 	messageMethods
-	engine *Engine
 }
 
 type messageMethods interface {
@@ -174,7 +172,6 @@ type queueMethods interface {
 //   - NewID, Get, List, Matching, Update, SetPaused, RunNow, Delete
 type Schedules struct {
 	scheduleMethods
-	engine *Engine
 }
 
 type scheduleMethods interface {
@@ -198,7 +195,6 @@ type scheduleMethods interface {
 //   - Order, Skip
 type Receivers struct {
 	receiverMethods
-	engine *Engine
 }
 
 type receiverMethods interface {

@@ -93,7 +93,7 @@ func BenchmarkBacklog(b *testing.B) {
 				items[i] = due(n, clock)
 				n++
 			}
-			s.Paged(p.Lane, items, true, clock)
+			s.AddPage(p, Page{Items: items, More: true}, clock)
 		}
 		d, ok := s.Next(clock)
 		if !ok {

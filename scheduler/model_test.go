@@ -29,7 +29,6 @@ type model struct {
 	disk    map[LaneKey]map[ID]Item
 	live    map[ID]*delivery
 	ids     []ID // keys of live, in a repeatable order
-	resume  map[laneID]Time
 	reads   []*pageRead
 	flights map[laneID]int
 
@@ -86,7 +85,7 @@ func newModel(o Options, pick func(int) int) *model {
 	return &model{
 		s: New(o), pick: pick, now: 1_700_000_000_000, next: 1, written: 1,
 		disk: map[LaneKey]map[ID]Item{}, live: map[ID]*delivery{},
-		resume: map[laneID]Time{}, flights: map[laneID]int{},
+		flights:   map[laneID]int{},
 		suspended: map[uint64]bool{}, quotas: map[LaneKey]*modelQuota{},
 	}
 }
@@ -213,8 +212,6 @@ func (m *model) startOne() error {
 		return fmt.Errorf("started %v early, now %d", d, m.now)
 	case m.suspended[d.Lane.Account]:
 		return fmt.Errorf("started %v of an account that is suspended", d)
-	case m.resume[k] > m.now:
-		return fmt.Errorf("started %v in a lane held until %d, now %d", d, m.resume[k], m.now)
 	case m.quotas[d.Lane].isUsedUp(m.now):
 		return fmt.Errorf("started %v beyond its quota %+v, now %d", d, m.quotas[d.Lane], m.now)
 	case m.flights[k]-int(m.s.lanes.at(m.s.byKey[k]).overlong) >= m.s.opts.LaneConcurrency, m.flights[k]-int(m.s.lanes.at(m.s.byKey[k]).long) >= overlongShare*m.s.opts.LaneConcurrency:
@@ -362,17 +359,6 @@ func (m *model) recordOne(d *delivery, retry bool) {
 	m.s.Add(d.k, d.item, 0, m.now)
 }
 
-func (m *model) giveBack() error {
-	if d := m.some(itemInFlight); d != nil {
-		d.state, d.returned = itemStored, true
-		m.flights[d.lane()]--
-		resume := m.now + Time(m.pick(100))
-		m.resume[d.lane()] = max(m.resume[d.lane()], resume)
-		m.s.Return(d.k, d.item.ID, resume, m.now)
-	}
-	return nil
-}
-
 // claim makes or releases the claims of attempts in flight. A refused delivery waits again.
 func (m *model) claim() error {
 	for range 1 + m.pick(8) {
@@ -500,11 +486,6 @@ func (m *model) wake() {
 		m.flights[d.lane()]--
 		m.s.Done(d.k, id, Ended{Took: LongAfter}, m.now)
 	}
-	for k, at := range m.resume {
-		if at <= m.now {
-			delete(m.resume, k) // expired; setting the clock back does not renew it
-		}
-	}
 }
 
 // step performs one random action. The weights change occasionally, to produce the hard cases:
@@ -512,7 +493,7 @@ func (m *model) wake() {
 func (m *model) step() error {
 	actions := [...]func() error{
 		m.accept, m.apply, m.watermark, m.start, m.end, m.record,
-		m.giveBack, m.ask, m.read, m.answer, m.tick, m.suspend, m.claim, m.limit, m.expectLong,
+		m.ask, m.read, m.answer, m.tick, m.suspend, m.claim, m.limit, m.expectLong,
 	}
 	if m.pick(60) == 0 || m.weighted == nil {
 		m.weighted = make([]int, 0, 64)
@@ -655,7 +636,7 @@ func (m *model) settle() error {
 	}
 	for id, d := range m.live {
 		l, u := m.s.lanes.at(m.s.byKey[d.lane()]), m.urlOf(d)
-		late := d.item.Due <= m.now-tickMs && l.resumeAt <= m.now-tickMs && u.pageAt <= m.now-tickMs &&
+		late := d.item.Due <= m.now-tickMs && u.pageAt <= m.now-tickMs &&
 			max(u.control.heldUntil(m.now), l.control.heldUntil(m.now)) <= m.now-tickMs
 		rest := m.s.urls.at(l.rest)
 		if _, inMemory := m.s.byID[id]; !inMemory && (rest.onDisk && m.now <= max(rest.pageAt, rest.pagedAt+restPause)+tickMs || l.missing && m.now <= l.rewoundAt+rewindPause+tickMs) {

@@ -29,7 +29,7 @@ func TestFarRetriesWaitOnDisk(t *testing.T) {
 					all = all[1:]
 				}
 				n := min(len(all), req.Limit)
-				s.Paged(req.Lane, all[:n], n < len(all), now)
+				s.AddPage(req, Page{Items: all[:n], More: n < len(all)}, now)
 				continue
 			}
 			next, ok := s.Next(now)

@@ -93,7 +93,7 @@ func (st *scenario) noPage() {
 
 func (st *scenario) paged(more bool, items ...Item) {
 	st.Helper()
-	st.s.Paged(home, items, more, st.now)
+	st.s.AddPage(PageRequest{Lane: home}, Page{Items: items, More: more}, st.now)
 	st.checkInvariants()
 }
 
@@ -304,20 +304,20 @@ func TestCancelledItemIsNotStarted(t *testing.T) {
 	st.over()
 }
 
-func TestReturnedInMemoryItemPastTheHeadIsKept(t *testing.T) {
+func TestDeferredInMemoryItemPastTheHeadIsKept(t *testing.T) {
 	st := overtaken(t, 7)
-	st.s.Return(home, num(200), st.now, st.now)
-	st.checkInvariants()
+	st.s.Defer(num(200), Claim{}, st.now)
+	st.wakesAt(st.now + resumePause + tickMs)
 	st.drainHead()
 	st.page() // the snapshot lacks 200: its entry of the log is not applied
 	st.paged(false, rest()...)
 	st.starts(9, 10, 11, 12, 13, 14, 15, 16, 17, 200)
 }
 
-func TestReturnedItemOnDiskPastTheHeadIsFoundThere(t *testing.T) {
+func TestDeferredItemOnDiskPastTheHeadIsFoundThere(t *testing.T) {
 	st := overtaken(t, 0)
-	st.s.Return(home, num(200), st.now, st.now)
-	st.checkInvariants()
+	st.s.Defer(num(200), Claim{}, st.now)
+	st.wakesAt(st.now + resumePause + tickMs)
 	if busy := st.s.Stats().Busy; busy != 0 {
 		t.Fatalf("%d busy", busy)
 	}
@@ -327,61 +327,11 @@ func TestReturnedItemOnDiskPastTheHeadIsFoundThere(t *testing.T) {
 	st.starts(9, 10, 11, 12, 13, 14, 15, 16, 17, 200)
 }
 
-func TestReturnDelaysLane(t *testing.T) {
-	st := begin(t, Options{})
-	st.add(1, clock, 0)
-	st.add(2, clock, 0)
-	st.starts(1)
-	st.s.Return(home, num(1), clock+500, st.now)
-	st.startsNothing()
-	if at, ok := st.s.NextWake(); !ok || at <= clock || at > clock+500 {
-		t.Fatalf("wakes at %d (%t), want by %d", at, ok, clock+500)
-	}
-	st.wakesAt(clock + 500)
-	st.now = clock + 499
-	st.startsNothing()
-	st.wakesAt(clock + 510)
-	st.starts(1, 2)
-}
-
-func TestLaneDelaySurvivesEmptyQueue(t *testing.T) {
-	st := begin(t, Options{})
-	st.add(1, clock, 0)
-	st.starts(1)
-	st.s.Return(home, num(1), clock+500, st.now)
-	st.s.Recorded(home, num(1)) // cancelled
-	st.add(2, clock, 0)
-	st.startsNothing()
-	st.wakesAt(clock + 500)
-	st.starts(2)
-	st.recorded(2)
-	st.over()
-}
-
-func TestLaneWithTwoDelaysWakesAfterEach(t *testing.T) {
-	st := backlog(t)
-	st.add(1, clock, 0)
-	st.starts(1)
-	st.page()
-	st.s.PageFailed(home, st.now)
-	st.s.Return(home, num(1), clock+50, st.now)
-	st.checkInvariants()
-	at, _ := st.s.NextWake()
-	if at > clock+50 {
-		t.Fatalf("wakes %d ms from now, 50 wanted", at-clock)
-	}
-	st.wakesAt(clock + 50)
-	st.starts(1)
-	st.noPage()
-	st.wakesAt(clock + pageRetryMs + tickMs)
-	st.page()
-}
-
 func TestFailedPageIsRetriedAfterDelay(t *testing.T) {
 	st := backlog(t)
 	st.page()
 	st.add(101, clock, 0)
-	st.s.PageFailed(home, st.now)
+	st.s.FailPage(PageRequest{Lane: home}, st.now)
 	st.checkInvariants()
 	if n := st.s.Stats().Items; n != 0 {
 		t.Fatal("an item on disk is kept past the head though no page is out")
@@ -630,10 +580,8 @@ func TestCallsInWrongStateAreIgnored(t *testing.T) {
 	st.s.Done(elsewhere, num(1), Ended{}, st.now)
 	st.s.Recorded(home, num(2))
 	st.s.Recorded(elsewhere, num(2))
-	st.s.Return(home, num(1), clock, st.now)
-	st.s.Return(home, num(2), clock, st.now)
 	st.paged(false, due(2, clock))
-	st.s.PageFailed(elsewhere, st.now)
+	st.s.FailPage(PageRequest{Lane: elsewhere}, st.now)
 	st.s.StoredBelow(0)
 	st.checkInvariants()
 	if after := st.s.Stats(); after != before {

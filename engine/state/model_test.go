@@ -553,12 +553,12 @@ func dumpState(t testing.TB, s *State) string {
 		if s.Directory().IsDeleted(l.Account) {
 			return
 		}
-		page, more, err := s.QueuePage(l, first, 1<<20)
+		page, _, more, err := s.QueuedTo(l, 0, first, 1<<20)
 		if err != nil || more {
 			t.Fatalf("queue of %+v: more %t, %v", l, more, err)
 		}
 		for _, p := range page {
-			lines = append(lines, dumpQueued(l, p))
+			lines = append(lines, dumpQueued(l, p.Position))
 		}
 	})
 	if err != nil {

@@ -120,7 +120,7 @@ func TestWrongClockIsCorrectedInPausedQueue(t *testing.T) {
 	o.now = right
 	o.want("the resumption", o.change(resume), d[0], d[2])
 	rec := o.records[d[0]]
-	page, _, err := o.state.QueuePage(Lane{1, rec.Destination()}, Position{}, 10)
+	page, _, _, err := o.state.QueuedTo(Lane{1, rec.Destination()}, 0, Position{}, 10)
 	if err != nil || len(page) != 2 || page[1].Due >= right+leap {
 		t.Errorf("the lane has %v, %v; want two attempts soon after %d", page, err, right)
 	}

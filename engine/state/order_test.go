@@ -90,11 +90,13 @@ func (o *orderFixture) queued() (ids []delivery.ID) {
 	o.t.Helper()
 	var all []Position
 	err := o.state.Lanes(func(l Lane, first Position) {
-		page, _, err := o.state.QueuePage(l, first, 1000)
+		page, _, _, err := o.state.QueuedTo(l, 0, first, 1000)
 		if err != nil {
 			o.t.Fatal(err)
 		}
-		all = append(all, page...)
+		for _, q := range page {
+			all = append(all, q.Position)
+		}
 	})
 	if err != nil {
 		o.t.Fatal(err)
@@ -156,7 +158,7 @@ func TestOrderedDeliveryIsDueWhenUnblocked(t *testing.T) {
 		t.Helper()
 		rec := o.records[id]
 		l := Lane{1, rec.Destination()}
-		page, _, err := o.state.QueuePage(l, Position{}, 10)
+		page, _, _, err := o.state.QueuedTo(l, 0, Position{}, 10)
 		if err != nil || len(page) != 1 || page[0].ID != id {
 			t.Fatalf("queue of %s: %v, %v", id, page, err)
 		}

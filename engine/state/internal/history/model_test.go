@@ -169,12 +169,7 @@ func (m *model) inMemoryAt(q *Query, endpoint fanout.ID) []Waiting {
 func isSuccess(at fanout.Attempt) bool { return at.Status == fanout.Success }
 
 func (p *pair) progress() Progress {
-	want := Progress{Message: p.message.Message, Endpoint: p.scheduled.Endpoint, Status: p.status(), Last: fanout.Pending}
-	if slices.ContainsFunc(p.attempts, isSuccess) {
-		want.Last = fanout.Success
-	} else if len(p.attempts) > 0 {
-		want.Last = fanout.Fail
-	}
+	want := Progress{Message: p.message.Message, Endpoint: p.scheduled.Endpoint, Status: p.status()}
 	if p.pending {
 		want.Delivery, want.Next = p.scheduled.ID, cmp.Or(p.due, p.message.ID.Time())
 	}

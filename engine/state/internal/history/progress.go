@@ -94,11 +94,6 @@ type Progress struct {
 	Status   fanout.Status
 	Skipped  fanout.SkipReason // see fanout.Progress
 
-	// Last is Success once the message has arrived, and Fail after other attempts.
-	//
-	// Deprecated: use Status.
-	Last fanout.Status
-
 	// For a pending delivery.
 	Delivery delivery.ID
 	Next     time.Time // when its next attempt is due
@@ -122,8 +117,8 @@ type Waiting struct {
 func (v *view) progress(m *Message, endpoint fanout.ID, inMemory []Waiting) (Progress, bool) {
 	p := Progress{Message: *m, Endpoint: endpoint, Status: fanout.Pending}
 	prefix := endpointPrefix(keys.SpaceAttempt, v.account, m.ID, endpoint)
-	p.Last = v.outcome(prefix)
-	attempted := p.Last != fanout.Pending
+	outcome := v.outcome(prefix)
+	attempted := outcome != fanout.Pending
 	var due int64
 	if holds := v.in(keys.SpaceHold); holds.find(inSpace(keys.SpaceHold, prefix)) {
 		p.Delivery, due = lastID(holds.key()), holds.due()
@@ -131,7 +126,7 @@ func (v *view) progress(m *Message, endpoint fanout.ID, inMemory []Waiting) (Pro
 			p.Status = fanout.Sending
 		}
 	} else if attempted {
-		p.Status = p.Last
+		p.Status = outcome
 		return p, true
 	} else if i := slices.IndexFunc(inMemory, func(w Waiting) bool { return w.Message == m.ID && w.Endpoint == endpoint }); i >= 0 {
 		p.Delivery, due = m.ID.ForEndpoint(endpoint), inMemory[i].Due
@@ -225,7 +220,7 @@ func (r Reader) Destinations(m *Message, at fanout.Cursor[fanout.ID]) (page fano
 			if skipped[e] == fanout.SkippedDisabled {
 				status, reason = fanout.Fail, fanout.SkippedDisabled
 			}
-			return Progress{Message: *m, Endpoint: e, Status: status, Last: status, Skipped: reason}, true
+			return Progress{Message: *m, Endpoint: e, Status: status, Skipped: reason}, true
 		})
 	})
 	return page, err

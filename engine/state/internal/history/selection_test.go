@@ -68,12 +68,6 @@ func (m *model) checkSelection() {
 	if got, _ := m.selectAll(sel, func(id delivery.ID) bool { return inMemory[id] }); !slices.Equal(got, want) {
 		m.t.Fatalf("Select(%+v) = %v, want %v", *sel.Selection, got, want)
 	}
-	if sel.Kind == fanout.Failed {
-		got, err := m.Recoverable(sel.Account, sel.App, sel.Endpoint, sel.Since, sel.Until, sel.Limit)
-		if want := want[:min(len(want), sel.Limit)]; err != nil || !slices.Equal(got, want) {
-			m.t.Fatalf("Recoverable(%+v) = %v, %v; want %v", *sel.Selection, got, err, want)
-		}
-	}
 }
 
 func TestSelectReadsABoundedPartOfTheIndex(t *testing.T) {

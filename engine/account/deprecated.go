@@ -1,6 +1,0 @@
-package account
-
-// MostSecrets is the old name of MaxSecrets.
-//
-// Deprecated: use [MaxSecrets].
-const MostSecrets = MaxSecrets
