@@ -33,7 +33,7 @@ func TestDestinationBehindShowsCommandThatDrainsIt(t *testing.T) {
 		var log logBuffer
 		logger := slog.New(slog.NewTextHandler(&log, nil))
 		o := engine.Options{FS: memFS{vfs.NewMem()}, Transport: new(slowNetwork), Logger: logger, LogSegmentBytes: 256 << 10, LaneConcurrency: 2}
-		o.State.CacheBytes, o.State.MemTableBytes, o.State.YoungDeliveries = 1<<20, 512<<10, 20 // the others wait on disk
+		o.State.CacheBytes, o.State.MemTableBytes, o.State.InMemoryDeliveries = 1<<20, 512<<10, 20 // the others wait on disk
 		e, err := engine.Open(memDir, o)
 		must.NoError(t, err)
 		t.Cleanup(func() { must.NoError(t, e.Close()) })

@@ -15,16 +15,16 @@ import (
 // A Cluster may also have a method CannotConnectToLeader(term uint64) bool, which must not block. A
 // follower is not ready while that method returns true for the current term.
 type Cluster interface {
-	// Reign returns the current term if this node is the leader and its engine accepts writes.
+	// LeaderTerm returns the current term if this node is the leader and its engine accepts writes.
 	// Otherwise it returns 0.
-	Reign() uint64
+	LeaderTerm() uint64
 
 	// Certain reports whether no other node can be the leader now. See engine.Log.MayDispatch.
 	Certain() bool
 
 	// Leader returns the id of the last known leader, or "", and whether it is this node. After an
-	// election, self is true before Reign returns the new term. The channel is closed when the
-	// leader or the result of Reign changes.
+	// election, self is true before LeaderTerm returns the new term. The channel is closed when the
+	// leader or the result of LeaderTerm changes.
 	Leader() (id string, self bool, changed <-chan struct{})
 
 	// Ask sends req to the node id, without retries, and reads the response into resp before ctx's

@@ -58,7 +58,7 @@ func (f *fakeCluster) change(fn func()) {
 	f.changed = make(chan struct{})
 }
 
-func (f *fakeCluster) Reign() uint64 {
+func (f *fakeCluster) LeaderTerm() uint64 {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.term
@@ -580,7 +580,7 @@ func (emptyLog) AppendLater(uint64, []byte, any) error             { return engi
 func (emptyLog) MayDispatch() bool                                 { return false }
 func (emptyLog) Release(uint64) error                              { return nil }
 func (emptyLog) CopyTo(string, uint64) (uint64, error)             { return 0, nil }
-func (emptyLog) MostBytes() int                                    { return 1 << 20 }
+func (emptyLog) MaxCommandBytes() int                              { return 1 << 20 }
 func (emptyLog) Bytes() int64                                      { return 0 }
 func (emptyLog) NoSpace() error                                    { return nil }
 func (emptyLog) Close() error                                      { return nil }

@@ -168,7 +168,7 @@ func (s *Server) handleOnLeader(c *web.Call) error {
 	for {
 		leader, self, changed := cluster.Leader()
 		var transferred <-chan struct{} // nil unless a transfer blocks requests
-		term := cluster.Reign()
+		term := cluster.LeaderTerm()
 		if term != 0 {
 			transferred = s.proxy.enter()
 		}

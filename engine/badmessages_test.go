@@ -57,7 +57,7 @@ func withSendsAndMessages(t *testing.T, name string, test func(*testing.T, *pick
 				s.shop = newShop(t, func(o *Options) {
 					s.egress.Egress = o.Transport
 					o.Transport, o.BreakerFailures, o.FanOut.Timeout = &s.egress, 0, 30*time.Second
-					o.State.YoungDeliveries = 20 // the others wait on disk
+					o.State.InMemoryDeliveries = 20 // the others wait on disk
 				}, 5*time.Second, 5*time.Minute)
 				if kind == "messages" {
 					s.endpoint = s.addEndpoint(fanout.Endpoint{Target: s.target})
@@ -129,7 +129,7 @@ func TestGoodDeliveryPassesBadOnes(t *testing.T) {
 			other.Target.URI = "/other"
 			_, err := s.e.ChangeDestinations(t.Context(), s.a, DestinationRef{Scheme: "http", Host: s.target.Host, Port: s.target.Port, Path: "/other"}, DestinationChange{Paused: new(true)})
 			s.check(err)
-			for range 2 * s.opts.State.YoungDeliveries {
+			for range 2 * s.opts.State.InMemoryDeliveries {
 				_, err := s.e.Send(t.Context(), s.a, other)
 				s.check(err)
 			}

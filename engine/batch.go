@@ -239,7 +239,7 @@ func (b *batch) proposeOnce(i int, s *Send, hash [16]byte) {
 func (b *batch) propose(i int, s *Send, hash *[16]byte) {
 	p, err := b.engine.prepare(b.account, s, hash, b.now)
 	if err == nil && b.wrap != nil {
-		if p.Data = b.wrap(i, p.Data); len(p.Data) > b.engine.log.MostBytes() {
+		if p.Data = b.wrap(i, p.Data); len(p.Data) > b.engine.log.MaxCommandBytes() {
 			err = ErrTooLarge
 		}
 	}

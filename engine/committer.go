@@ -139,7 +139,7 @@ func (b *commit) fill(batch []Committed) {
 		entry := state.Entry{Index: batch[i].Index, Command: batch[i].Cmd}
 		k, ok := batch[i].Cookie.(core.Cookie)
 		if ok {
-			entry.Young = k.Delivery()
+			entry.InMemory = k.Delivery()
 		}
 		if attempt, ok := k.(interface{ StoredBody() []byte }); ok {
 			entry.Body = attempt.StoredBody()
@@ -258,7 +258,7 @@ func (c *committer) startAccepted(entries []state.Entry, cookies []core.Cookie) 
 // an idempotency key waits until the key is in Pebble, where the next send looks it up. A message,
 // a delayed or ordered send and a schedule's run wait too, because their state is read from Pebble.
 func finishesEarly(entry *state.Entry) bool {
-	if entry.Young == nil || entry.Young.Accept.Idempotent || entry.Young.Accept.Stored {
+	if entry.InMemory == nil || entry.InMemory.Accept.Idempotent || entry.InMemory.Accept.Stored {
 		return false
 	}
 	attached, _ := command.ReadAttached(entry.Command) // writing the entry reports an error

@@ -97,7 +97,7 @@ func TestPowerCutLosesNothingAcknowledged(t *testing.T) {
 	cuts := randtest.Runs(t, 30)
 	for cut := range cuts {
 		o.FS = fs
-		o.State.YoungDeliveries = 1 + rng.IntN(100)
+		o.State.InMemoryDeliveries = 1 + rng.IntN(100)
 		down.Store(rng.IntN(4) == 0)
 		e, err := Open("data", o)
 		if err != nil {

@@ -188,7 +188,7 @@ func TestDeletionSurvivesPowerCuts(t *testing.T) {
 		fs := vfs.NewCrashableMem()
 		o := testOptions(t, fs)
 		o.Failed = nil // failures after the power cut do not matter
-		o.State.YoungDeliveries = 1 + rng.IntN(60)
+		o.State.InMemoryDeliveries = 1 + rng.IntN(60)
 		e, err := Open("data", o)
 		if err != nil {
 			t.Fatal(err)

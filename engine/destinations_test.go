@@ -98,7 +98,7 @@ func TestSettingsEndWithTheirAccount(t *testing.T) {
 func TestPendingCountsMemoryAndDisk(t *testing.T) {
 	t.Parallel()
 	o := testOptions(t, vfs.NewMem())
-	o.State.YoungDeliveries = 5 // the others go into the disk queue
+	o.State.InMemoryDeliveries = 5 // the others go into the disk queue
 	e := openEngine(t, o)
 	a := newAccount(t, e)
 	ctx := context.Background()

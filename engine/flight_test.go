@@ -209,7 +209,7 @@ func TestExpungedPayloadIsNotSentFromSharedCopy(t *testing.T) {
 
 func TestWaitingAttemptsHoldNoLargePayload(t *testing.T) {
 	t.Parallel()
-	simulateFlight(t, func(o *Options) { o.State.YoungDeliveries = 1 }, func(t *testing.T, s *flightShop) {
+	simulateFlight(t, func(o *Options) { o.State.InMemoryDeliveries = 1 }, func(t *testing.T, s *flightShop) {
 		s.behave("hangs", hangs)
 		s.addEndpoints(1, "hangs")
 		for _, post := range []func(){

@@ -57,8 +57,8 @@ type Log interface {
 	// in dir. It returns the last index.
 	CopyTo(dir string, from uint64) (last uint64, err error)
 
-	// MostBytes returns the maximum size of a command.
-	MostBytes() int
+	// MaxCommandBytes returns the maximum size of a command.
+	MaxCommandBytes() int
 
 	// Bytes is the size of the log on disk.
 	Bytes() int64

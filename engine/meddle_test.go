@@ -86,7 +86,7 @@ func TestAllDeliveriesFinishDespitePowerCuts(t *testing.T) {
 	var a AccountID
 	meddle := func(t *testing.T) *Engine {
 		o := testOptions(t, fs)
-		o.State.YoungDeliveries = 20 // pages are read
+		o.State.InMemoryDeliveries = 20 // pages are read
 		e, err := Open("data", o)
 		if err != nil {
 			t.Fatal(err)

@@ -80,7 +80,7 @@ func TestPowerCutLosesNoMessage(t *testing.T) {
 		mu.Unlock()
 		s.cutPower(vfs.CrashCloneCfg{UnsyncedDataPercent: rng.IntN(101), RNG: rng})
 		running.Wait()
-		acked, s.opts.State.YoungDeliveries = durable, 1+rng.IntN(100)
+		acked, s.opts.State.InMemoryDeliveries = durable, 1+rng.IntN(100)
 		s.restart()
 	}
 	s.drain()

@@ -303,10 +303,10 @@ func (o *Options) fitSizes(dir string) (reserve int64) {
 	o.LogBytes = cmp.Or(o.LogBytes, min(capacity/4, 512<<20))
 	o.State.MemTableBytes = cmp.Or(o.State.MemTableBytes, min(part, memTable))
 	// In-memory deliveries pin log entries, and must not pin more than LogBytes.
-	o.State.YoungLogBytes = cmp.Or(o.State.YoungLogBytes, min(o.LogBytes/2, 128<<20))
-	o.State.YoungBytes = cmp.Or(o.State.YoungBytes, min(o.LogBytes/4, inMemory))
-	if inMemory = min(inMemory, o.State.YoungBytes); inMemory > 32<<20 { // the state's default allows 65,536 for 32 MiB
-		o.State.YoungDeliveries = cmp.Or(o.State.YoungDeliveries, int(inMemory/512))
+	o.State.InMemoryLogBytes = cmp.Or(o.State.InMemoryLogBytes, min(o.LogBytes/2, 128<<20))
+	o.State.InMemoryBytes = cmp.Or(o.State.InMemoryBytes, min(o.LogBytes/4, inMemory))
+	if inMemory = min(inMemory, o.State.InMemoryBytes); inMemory > 32<<20 { // the state's default allows 65,536 for 32 MiB
+		o.State.InMemoryDeliveries = cmp.Or(o.State.InMemoryDeliveries, int(inMemory/512))
 	}
 	return reserve
 }

@@ -349,7 +349,7 @@ func TestPowerCutKeepsEveryPromise(t *testing.T) {
 	cuts, given := randtest.Runs(t, 6), 0
 	for cut := 0; ; cut++ {
 		o.FS = fs
-		o.State.YoungDeliveries = 1 + rng.IntN(100)
+		o.State.InMemoryDeliveries = 1 + rng.IntN(100)
 		e, err := Open("data", o)
 		if err != nil {
 			t.Fatalf("start after cut %d: %v", cut, err)

@@ -498,7 +498,7 @@ func TestRunDoesNotFinishBeforeItsScheduleIsWritten(t *testing.T) {
 	accept, changes := command.AppendAccept(nil, &command.Accept{}), command.Records{Account: 2}
 	changes.Put([]byte("c"), []byte("v"))
 	for early, cmd := range map[bool][]byte{true: accept, false: command.AppendAttached(nil, accept, []command.Records{changes})} {
-		must.Equal(t, "finishes early", finishesEarly(&state.Entry{Command: cmd, Young: &state.InMemory{}}), early)
+		must.Equal(t, "finishes early", finishesEarly(&state.Entry{Command: cmd, InMemory: &state.InMemory{}}), early)
 		must.Equal(t, "is an accept", command.IsAccept(cmd), true)
 	}
 }

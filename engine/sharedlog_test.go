@@ -179,7 +179,7 @@ func (m *member) OldestProtocol() (version int, node string) {
 
 func (m *member) MayDispatch() bool    { return !m.noLease.Load() }
 func (m *member) Release(uint64) error { return nil }
-func (m *member) MostBytes() int       { return 1 << 20 }
+func (m *member) MaxCommandBytes() int { return 1 << 20 }
 func (m *member) Bytes() int64         { return 0 }
 func (m *member) NoSpace() error       { return nil }
 

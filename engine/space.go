@@ -6,7 +6,7 @@ type sharedSpace struct{ *Engine }
 func (s sharedSpace) IsShort() bool        { return s.space.IsShort() }
 func (s sharedSpace) IsFull() bool         { return s.space.IsShort() || s.quota.IsFull() }
 func (s sharedSpace) ChargeDisk(bytes int) { s.space.Charge(bytes) }
-func (s sharedSpace) MaxCommandBytes() int { return s.log.MostBytes() }
+func (s sharedSpace) MaxCommandBytes() int { return s.log.MaxCommandBytes() }
 
 func (s sharedSpace) Charge(bytes int) {
 	s.space.Charge(bytes)

@@ -181,7 +181,7 @@ func TestSizesFollowASmallDisk(t *testing.T) {
 		t.Helper()
 		o := Options{FS: &disk{FS: vfs.NewMem(), total: total}, MaxDataBytes: limit}
 		if got := o.fitSizes("data"); got != reserve || o.LogSegmentBytes != segment || o.LogBytes != logBytes || o.State.MemTableBytes != memTable ||
-			o.State.YoungLogBytes > logBytes/2 {
+			o.State.InMemoryLogBytes > logBytes/2 {
 			t.Errorf("disk of %d, limit %d: reserve %d, segments %d, log %d, %+v", total, limit, got, o.LogSegmentBytes, o.LogBytes, o.State)
 		}
 	}
@@ -205,7 +205,7 @@ func TestInMemoryDeliveriesFollowTheMemoryUpToTheLogsCaps(t *testing.T) {
 		t.Helper()
 		o := Options{FS: &disk{FS: vfs.NewMem(), total: 1 << 40}, Memory: budget, MaxDataBytes: maxDataBytes}
 		o.fitSizes("data")
-		if s := o.State; s.YoungBytes != wantBytes || s.YoungDeliveries != wantDeliveries || s.YoungLogBytes > 128<<20 {
+		if s := o.State; s.InMemoryBytes != wantBytes || s.InMemoryDeliveries != wantDeliveries || s.InMemoryLogBytes > 128<<20 {
 			t.Errorf("budget %v, limit %d: %+v", budget, maxDataBytes, s)
 		}
 	}

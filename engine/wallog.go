@@ -111,7 +111,7 @@ func (l walLog) CopyTo(dir string, from uint64) (uint64, error) {
 	return uint64(last), err
 }
 
-func (l walLog) MostBytes() int { return l.MaxEntryBytes() }
+func (l walLog) MaxCommandBytes() int { return l.MaxEntryBytes() }
 
 func (l walLog) Bytes() int64 { return l.SizeBytes() }
 

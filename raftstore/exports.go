@@ -29,14 +29,14 @@ type SnapshotStore = snapshot.SnapshotStore
 // ErrNoMember means that no member has the id.
 var ErrNoMember = membership.ErrNoMember
 
-// ErrNotLeading means that this node is not the leader.
-var ErrNotLeading = membership.ErrNotLeading
+// ErrNotLeader means that this node is not the leader.
+var ErrNotLeader = membership.ErrNotLeader
 
 // ErrUnsafe means that the cluster would lose its majority.
 var ErrUnsafe = membership.ErrUnsafe
 
-// ErrNoHeir means that the requested node cannot become the leader, or that no node can.
-var ErrNoHeir = membership.ErrNoHeir
+// ErrNoNextLeader means that the requested node cannot become the leader, or that no node can.
+var ErrNoNextLeader = membership.ErrNoNextLeader
 
 // A Member is this node's view of a cluster member. See [membership.Member].
 type Member = membership.Member
@@ -59,8 +59,8 @@ var ErrRefused = membership.ErrRefused
 // ErrIdentity means that a data directory belongs to another node or must not be used again.
 var ErrIdentity = membership.ErrIdentity
 
-// A Life is an incarnation: one run of the process on a data directory. See [membership.Life].
-type Life = membership.Life
+// An Incarnation is one run of the process on a data directory. See [membership.Incarnation].
+type Incarnation = membership.Incarnation
 
 // A Server is an entry in a peers file, which has the format of raft's peers.json. See
 // [membership.Server].

@@ -77,7 +77,7 @@ func (l replicatedLog) Append(term uint64, cmd []byte, cookie any) error {
 // AppendBatch implements engine.Log.
 func (l replicatedLog) AppendBatch(term uint64, batch []engine.Proposal) error {
 	for i := range batch {
-		if len(batch[i].Cmd) > l.MostBytes() {
+		if len(batch[i].Cmd) > l.MaxCommandBytes() {
 			return engine.ErrTooLarge
 		}
 	}
@@ -86,7 +86,7 @@ func (l replicatedLog) AppendBatch(term uint64, batch []engine.Proposal) error {
 
 // AppendLater implements engine.Log.
 func (l replicatedLog) AppendLater(term uint64, cmd []byte, cookie any) error {
-	if len(cmd) > l.MostBytes() {
+	if len(cmd) > l.MaxCommandBytes() {
 		return engine.ErrTooLarge
 	}
 	return l.batcher.appendLater(term, engine.Proposal{Cmd: cmd, Cookie: cookie})
@@ -118,8 +118,8 @@ func (l replicatedLog) OldestProtocol() (protocol int, node string) {
 	return engine.Protocol, ""
 }
 
-// MostBytes implements engine.Log.
-func (l replicatedLog) MostBytes() int { return l.maxCommandBytes }
+// MaxCommandBytes implements engine.Log.
+func (l replicatedLog) MaxCommandBytes() int { return l.maxCommandBytes }
 
 // Bytes implements engine.Log.
 func (l replicatedLog) Bytes() int64 { return l.store.SizeBytes() }

@@ -315,8 +315,8 @@ func (l offlineLog) Release(uint64) error { return nil }
 // CopyTo implements engine.Log.
 func (l offlineLog) CopyTo(string, uint64) (uint64, error) { return 0, engine.ErrNotLeader }
 
-// MostBytes implements engine.Log.
-func (l offlineLog) MostBytes() int { return l.store.MaxEntryBytes() }
+// MaxCommandBytes implements engine.Log.
+func (l offlineLog) MaxCommandBytes() int { return l.store.MaxEntryBytes() }
 
 // Bytes implements engine.Log.
 func (l offlineLog) Bytes() int64 { return l.store.SizeBytes() }

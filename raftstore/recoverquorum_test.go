@@ -49,7 +49,7 @@ func clustered(t *testing.T) *dataDir {
 	rafttest.NoError(t, err)
 	m.Opened(func() (uint64, uint64) { return last, 7 })
 	rafttest.NoError(t, m.Greet(t.Context()))
-	hello, err := json.Marshal(membership.Hello{Protocol: Protocol, Commands: engine.Protocol, ClusterID: i.ClusterID(), NodeID: "n2", Directory: "d", Since: 1, Address: "a2", Lives: []Life{{Incarnation: 1, ID: "x"}}})
+	hello, err := json.Marshal(membership.Hello{Protocol: Protocol, Commands: engine.Protocol, ClusterID: i.ClusterID(), NodeID: "n2", Directory: "d", Since: 1, Address: "a2", Incarnations: []Incarnation{{Number: 1, ID: "x"}}})
 	rafttest.NoError(t, err)
 	m.Handle(t.Context(), "/internal/v1/hello", "n2", hello)
 	rafttest.NoError(t, m.Admit("n2"))

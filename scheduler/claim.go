@@ -293,7 +293,7 @@ func (s *Scheduler) addDeferred(v *URLView, r urlRef) {
 		if s.heads.onDisk(s.items.at(it.ref).logIndex) {
 			v.Held++
 		} else {
-			v.Young++
+			v.InMemory++
 		}
 	}
 	if first := s.items.at(d.items[0].ref); !v.Waits || first.due < v.OldestDue {

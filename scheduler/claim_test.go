@@ -161,7 +161,7 @@ func TestDeferredItemsAreBoundedVisibleAndResumeInOrder(t *testing.T) {
 	if st := c.s.Stats(); st.DeferredForPayload != maxDeferred || st.InFlight != 1 || c.s.Unrecorded() != 0 || c.s.Busy(num(2)) {
 		t.Errorf("%+v", st)
 	}
-	if v.Young != maxDeferred+10 || v.OldestDue != clock || oldest != clock {
+	if v.InMemory != maxDeferred+10 || v.OldestDue != clock || oldest != clock {
 		t.Errorf("oldest due %d, view %+v", oldest, v)
 	}
 	c.s.Cancel(home, num(2))

@@ -78,10 +78,10 @@ func invariants(s *Scheduler) error {
 	if s.broken != broken {
 		return fmt.Errorf("%d URLs and lanes are broken, counted %d", broken, s.broken)
 	}
-	if st.YoungSwift != inMemoryFast {
-		return fmt.Errorf("%d in-memory items of fast URLs, counted %d", inMemoryFast, st.YoungSwift)
+	if st.InMemoryFast != inMemoryFast {
+		return fmt.Errorf("%d in-memory items of fast URLs, counted %d", inMemoryFast, st.InMemoryFast)
 	}
-	got := []int{st.Items, st.Items - st.YoungItems - s.heads.kept, st.Busy + deferred, st.InFlight, st.PagesWanted, len(s.due.entries), st.DueLanes, len(s.byID), s.idleURLs, st.IdleLanes}
+	got := []int{st.Items, st.Items - st.InMemoryItems - s.heads.kept, st.Busy + deferred, st.InFlight, st.PagesWanted, len(s.due.entries), st.DueLanes, len(s.byID), s.idleURLs, st.IdleLanes}
 	want := []int{waiting, stored, busy, flights, wanted, inHeap, dueLanes, waiting + busy, idle, idleLanes}
 	if !slices.Equal(got, want) {
 		return fmt.Errorf("counts are %v, want %v", got, want)

@@ -551,8 +551,8 @@ func (m *model) check() error {
 			return fmt.Errorf("%x is not in memory and not on disk", id)
 		}
 	}
-	if st := m.s.Stats(); !m.s.heads.unsettled() && st.YoungItems > unflushed {
-		return fmt.Errorf("%d in-memory items in memory, want at most %d", st.YoungItems, unflushed)
+	if st := m.s.Stats(); !m.s.heads.unsettled() && st.InMemoryItems > unflushed {
+		return fmt.Errorf("%d in-memory items in memory, want at most %d", st.InMemoryItems, unflushed)
 	}
 	return m.checkOldest()
 }

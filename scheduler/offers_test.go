@@ -124,7 +124,7 @@ func TestOutageLeavesNoMarkOnTheURL(t *testing.T) {
 		if v.Reason != ResolverDown || v.Slow || v.Breaker != Closed || v.Failures != 0 || v.FailingSince != 0 || v.Pace != before.Pace || v.Limit != before.Limit {
 			t.Fatalf("during the outage: %+v\nbefore: %+v", v, before)
 		}
-		if n := c.s.Stats().YoungSwift; n != 0 {
+		if n := c.s.Stats().InMemoryFast; n != 0 {
 			t.Fatalf("%d deliveries count as waiting for the CPU, which throttles senders", n)
 		}
 		c.wakesAt(c.now + outagePause)

@@ -384,11 +384,11 @@ func TestFloodIsEvictedInBoundedSteps(t *testing.T) {
 	for n := range flood {
 		st.s.Add(home, due(n, clock), uint64(1+n), st.now)
 	}
-	if got := st.s.Stats(); got.Items != flood || got.YoungItems != flood {
+	if got := st.s.Stats(); got.Items != flood || got.InMemoryItems != flood {
 		t.Fatalf("%+v: in-memory items are not all in memory", got)
 	}
 	st.s.StoredBelow(flood + 1)
-	if got := st.s.Stats().YoungItems; got < flood-settleItems {
+	if got := st.s.Stats().InMemoryItems; got < flood-settleItems {
 		t.Fatalf("one call went through %d items", flood-got)
 	}
 	for calls := 0; ; calls++ {
@@ -416,7 +416,7 @@ func TestAddAloneKeepsUpWithTheWatermark(t *testing.T) {
 			st.s.StoredBelow(uint64(n)) // bounded; the rest is left to Add
 		}
 	}
-	if got := st.s.Stats().YoungItems; got > 5001 {
+	if got := st.s.Stats().InMemoryItems; got > 5001 {
 		t.Fatalf("%d in-memory items, the watermark is at most 5,000 behind", got)
 	}
 }

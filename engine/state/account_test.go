@@ -26,7 +26,7 @@ func deliverTo(t testing.TB, s *State, h *modelLog, a account.ID, pending int) {
 // A sweep respects its limit in each step, keeps the pending count exact, and leaves no key of the
 // account.
 func TestSweepIsBounded(t *testing.T) {
-	s := openState(t, vfs.NewMem(), Options{YoungDeliveries: 50})
+	s := openState(t, vfs.NewMem(), Options{InMemoryDeliveries: 50})
 	h := newModelLog(12)
 	deliverTo(t, s, h, 3, 100)
 	apply := func(cmd []byte) Entry {

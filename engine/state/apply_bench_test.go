@@ -15,7 +15,7 @@ import (
 	"github.com/harepost/harepost/engine/delivery"
 )
 
-// A traffic generates entries as the engine passes them to Apply: accepts with Entry.Young set,
+// A traffic generates entries as the engine passes them to Apply: accepts with Entry.InMemory set,
 // followed by their attempts.
 type traffic struct {
 	state *State
@@ -85,7 +85,7 @@ func (f *traffic) accepts(t testing.TB, n int, stored bool) []Entry {
 		if err != nil {
 			t.Fatal(err)
 		}
-		entries[i] = Entry{Command: cmd, Young: NewInMemory(rec.ID, 1, rec.NotBefore, a)}
+		entries[i] = Entry{Command: cmd, InMemory: NewInMemory(rec.ID, 1, rec.NotBefore, a)}
 	}
 	return entries
 }
@@ -104,7 +104,7 @@ func attempts(accepts []Entry, number int, status delivery.Status) []Entry {
 	}
 	entries := make([]Entry, len(accepts))
 	for i := range accepts {
-		c.ID = accepts[i].Young.ID
+		c.ID = accepts[i].InMemory.ID
 		entries[i] = Entry{Command: command.AppendAttempt(nil, &c, &at)}
 	}
 	return entries
@@ -189,7 +189,7 @@ func BenchmarkFindPending(b *testing.B) {
 			b.ReportAllocs()
 			n := 0
 			for b.Loop() {
-				id := accepts[n*7919%len(accepts)].Young.ID
+				id := accepts[n*7919%len(accepts)].InMemory.ID
 				if _, body, err := f.state.FindPending(1, id, 1); err != nil || len(body) != 300 {
 					b.Fatal(len(body), err)
 				}

@@ -24,7 +24,7 @@ func TestBacklogsMatchDiskQueue(t *testing.T) {
 		}
 		fs := vfs.NewMem()
 		// Keep nothing in memory, so that every pending delivery is in the disk queue.
-		s := openState(t, fs, Options{YoungDeliveries: 1, YoungBytes: 1})
+		s := openState(t, fs, Options{InMemoryDeliveries: 1, InMemoryBytes: 1})
 		applyAll(t, s, rand.New(rand.NewPCG(seed, 2)), h.log, 30)
 		want := make(map[Lane]Backlog)
 		for _, m := range h.live {
@@ -69,7 +69,7 @@ func TestBacklogsOfTheFirstVersionAreCounted(t *testing.T) {
 		h.step()
 	}
 	fs := vfs.NewMem()
-	s := openState(t, fs, Options{YoungDeliveries: 1, YoungBytes: 1})
+	s := openState(t, fs, Options{InMemoryDeliveries: 1, InMemoryBytes: 1})
 	applyAll(t, s, h.rng, h.log, 30)
 	want := maps.Clone(s.backlogs.m)
 	if len(want) == 0 {
@@ -83,7 +83,7 @@ func TestBacklogsOfTheFirstVersionAreCounted(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s = openState(t, fs, Options{YoungDeliveries: 1, YoungBytes: 1})
+	s = openState(t, fs, Options{InMemoryDeliveries: 1, InMemoryBytes: 1})
 	if !maps.Equal(s.backlogs.m, want) {
 		t.Fatalf("counted %v, want %v", s.backlogs.m, want)
 	}

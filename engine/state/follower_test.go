@@ -89,7 +89,7 @@ func (f *follower) crashAndRestart() {
 	source := rand.New(rand.NewPCG(f.rng.Uint64(), 0))
 	fs := f.fs.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: f.rng.IntN(101), RNG: source})
 	must.NoError(f.t, f.state.Close())
-	f.start(fs, Options{YoungDeliveries: oneOf(f.rng, 1, 5, 40, 200), MemTableBytes: 64 << 10})
+	f.start(fs, Options{InMemoryDeliveries: oneOf(f.rng, 1, 5, 40, 200), MemTableBytes: 64 << 10})
 }
 
 // mayBeMidCommand reports whether the next command writes several batches, so that a crash can leave

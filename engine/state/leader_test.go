@@ -80,7 +80,7 @@ func newLeader(t *testing.T, rng *rand.Rand) *leader {
 	l := &leader{
 		t: t, rng: rng, now: epoch.UnixMilli(),
 		// With no deliveries in memory, the disk queue shows all possible attempts.
-		state:        openState(t, vfs.NewMem(), Options{YoungBytes: 1, MemTableBytes: 4 << 20}),
+		state:        openState(t, vfs.NewMem(), Options{InMemoryBytes: 1, MemTableBytes: 4 << 20}),
 		records:      make(map[account.ID][]delivery.Record),
 		jobs:         make(map[account.ID]job.ID),
 		maxProposals: rng.IntN(8),

@@ -46,7 +46,7 @@ func TestEntryThatBringsItsBodySparesTheRead(t *testing.T) {
 	f.apply(t, accepts)
 	entries, wrong := attempts(accepts, 1, delivery.Delivered), make([]byte, f.bodyBytes)
 	for i := range entries {
-		_, body, err := f.state.FindPending(1, accepts[i].Young.ID, 1)
+		_, body, err := f.state.FindPending(1, accepts[i].InMemory.ID, 1)
 		must.NoError(t, err)
 		entries[i].Body = [][]byte{body, wrong, nil}[i%3]
 	}
@@ -58,7 +58,7 @@ func TestEntryThatBringsItsBodySparesTheRead(t *testing.T) {
 	must.NoError(t, err)
 	ap.prefetchRows(batch)
 	for i, e := range entries {
-		place := placeBefore(1, accepts[i].Young.ID, 1)
+		place := placeBefore(1, accepts[i].InMemory.ID, 1)
 		body := ap.prefetched[string(place.AppendBody(nil))]
 		if isBrought := len(e.Body) > 0 && &body[0] == &e.Body[0]; isBrought != (i%3 == 0) {
 			t.Errorf("entry %d: its own body is used: %t", i, isBrought)

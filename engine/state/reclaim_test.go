@@ -16,7 +16,7 @@ import (
 // Reclaim frees the space of dropped deliveries and keeps the pending deliveries between them.
 func TestReclaimFreesSpace(t *testing.T) {
 	harnesstest.Long(t)
-	e := newFixture(t, Options{MemTableBytes: 8 << 20, YoungBytes: 1}) // all are in the disk queue
+	e := newFixture(t, Options{MemTableBytes: 8 << 20, InMemoryBytes: 1}) // all are in the disk queue
 	noise := rand.NewChaCha8([32]byte{1})
 	e.body = func(b []byte) { noise.Read(b) }
 	var cancelled, kept []delivery.ID
@@ -49,7 +49,7 @@ func TestReclaimFreesSpace(t *testing.T) {
 
 func TestReclaimPendingDoesNotRewriteFinishedDeliveries(t *testing.T) {
 	const count, bodyBytes = 128, 32 << 10
-	e := newFixture(t, Options{BaseLevelBytes: 1 << 20, YoungBytes: 1, NoCompactions: true})
+	e := newFixture(t, Options{BaseLevelBytes: 1 << 20, InMemoryBytes: 1, NoCompactions: true})
 	noise := rand.NewChaCha8([32]byte{1})
 	e.body = func(b []byte) { noise.Read(b) }
 	ids := make([]delivery.ID, count)

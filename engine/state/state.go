@@ -50,9 +50,9 @@ type Options struct {
 	// Limits on in-memory deliveries; see the package comment. Defaults: 65,536 deliveries, 32 MiB
 	// of records and bodies, 128 MiB of log. A delivery takes about 700 bytes for a 300-byte payload,
 	// including the scheduler's share.
-	YoungDeliveries int
-	YoungBytes      int64
-	YoungLogBytes   int64
+	InMemoryDeliveries int
+	InMemoryBytes      int64
+	InMemoryLogBytes   int64
 
 	// Durable is called on the state's own goroutine after a flush. Log entries before low are no
 	// longer needed. Calls do not overlap.
@@ -71,9 +71,9 @@ func (o *Options) withDefaults() {
 	o.MemTableBytes = cmp.Or(o.MemTableBytes, 32<<20)
 	o.BaseLevelBytes = cmp.Or(o.BaseLevelBytes, 64<<20)
 	o.DuplicateFilterBytes = cmp.Or(o.DuplicateFilterBytes, 256<<20)
-	o.YoungDeliveries = cmp.Or(o.YoungDeliveries, 1<<16)
-	o.YoungBytes = cmp.Or(o.YoungBytes, 32<<20)
-	o.YoungLogBytes = cmp.Or(o.YoungLogBytes, 128<<20)
+	o.InMemoryDeliveries = cmp.Or(o.InMemoryDeliveries, 1<<16)
+	o.InMemoryBytes = cmp.Or(o.InMemoryBytes, 32<<20)
+	o.InMemoryLogBytes = cmp.Or(o.InMemoryLogBytes, 128<<20)
 	if o.Failed == nil {
 		o.Failed = func(err error) { panic(err) }
 	}

@@ -193,7 +193,7 @@ func TestVerifyFindsInconsistencies(t *testing.T) {
 		"a job of no account":    func(b *pebble.Batch) error { return b.Set(keys.AppendJob(nil, 99, 1), []byte{1}, nil) },
 		"a domain of no account": func(b *pebble.Batch) error { return b.Set(keys.AppendDomain(nil, 99, "x.example"), []byte{1}, nil) },
 	} {
-		s := openState(t, vfs.NewMem(), Options{YoungDeliveries: 1, YoungBytes: 1})
+		s := openState(t, vfs.NewMem(), Options{InMemoryDeliveries: 1, InMemoryBytes: 1})
 		applyAll(t, s, h.rng, h.log, 30)
 		b := s.db.NewBatch()
 		if err := errors.Join(damage(b), s.db.Write(b)); err != nil {
@@ -247,7 +247,7 @@ func TestRetention(t *testing.T) {
 	for range 1500 {
 		h.step()
 	}
-	s := openState(t, vfs.NewMem(), Options{YoungDeliveries: 50})
+	s := openState(t, vfs.NewMem(), Options{InMemoryDeliveries: 50})
 	applyAll(t, s, h.rng, h.log, 30)
 
 	// Nothing is old yet.
@@ -332,7 +332,7 @@ func TestListFilters(t *testing.T) {
 	for range 700 {
 		h.step()
 	}
-	s := openState(t, vfs.NewMem(), Options{YoungDeliveries: 40})
+	s := openState(t, vfs.NewMem(), Options{InMemoryDeliveries: 40})
 	applyAll(t, s, h.rng, h.log, 30)
 	mid := time.UnixMilli((epoch.UnixMilli() + h.now) / 2)
 	for _, f := range []delivery.Filter{
@@ -469,7 +469,7 @@ func TestListPagesThroughInMemoryDeliveries(t *testing.T) {
 
 // A pending delivery without its body is reported as damage, not as finished.
 func TestFindPendingReportsMissingBody(t *testing.T) {
-	s := openState(t, vfs.NewMem(), Options{YoungDeliveries: 1})
+	s := openState(t, vfs.NewMem(), Options{InMemoryDeliveries: 1})
 	h := newModelLog(33)
 	for range 100 {
 		h.accept()
@@ -498,7 +498,7 @@ func TestFindPendingReportsMissingBody(t *testing.T) {
 // that is also in the disk queue.
 func TestDeliveriesOfOneIndexAreEvictedTogether(t *testing.T) {
 	fs := vfs.NewMem()
-	o := Options{YoungDeliveries: 55}
+	o := Options{InMemoryDeliveries: 55}
 	s := openState(t, fs, o)
 	h := newModelLog(34)
 	for range 100 {
@@ -520,7 +520,7 @@ func TestDeliveriesOfOneIndexAreEvictedTogether(t *testing.T) {
 	}
 	s = openState(t, fs, o)
 	for _, e := range log {
-		if e.Young = nil; e.Index >= s.Low() && e.Index <= s.Applied() {
+		if e.InMemory = nil; e.Index >= s.Low() && e.Index <= s.Applied() {
 			if err := s.Rebuild(e); err != nil {
 				t.Fatal(err)
 			}

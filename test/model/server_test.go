@@ -82,7 +82,7 @@ func startServer(c config, fs vfs.FS, now func() time.Time, adjust func(*engine.
 		FS: fs, Now: now, Transport: s.network, Logger: logger,
 		BreakerFailures: c.BreakerFailures,
 		LogSegmentBytes: 64 << 10,
-		State:           state.Options{CacheBytes: 1 << 20, MemTableBytes: 256 << 10, YoungDeliveries: c.InMemory},
+		State:           state.Options{CacheBytes: 1 << 20, MemTableBytes: 256 << 10, InMemoryDeliveries: c.InMemory},
 		FanOut:          engine.FanOutOptions{RetrySchedule: retrySchedule, DisableAfter: disableAfter},
 		Failed:          func(err error) { logger.Error("the engine failed", "error", err) },
 	}

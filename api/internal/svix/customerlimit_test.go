@@ -210,7 +210,7 @@ func TestReadsCountByElapsedTimeWhereProcessorTimeIsUnknown(t *testing.T) {
 
 type follower struct{ web.Cluster }
 
-func (follower) Reign() uint64 { return 0 }
+func (follower) LeaderTerm() uint64 { return 0 }
 
 func TestFollowerForwardsABoundedNumberOfCustomersRequests(t *testing.T) {
 	withLimits(t, func(l *testLimits) {

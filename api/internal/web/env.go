@@ -51,7 +51,7 @@ type Env struct {
 
 // A Cluster is the part of api.Cluster that handlers need.
 type Cluster interface {
-	Reign() uint64
+	LeaderTerm() uint64
 	Certain() bool
 	Leader() (id string, self bool, changed <-chan struct{})
 }
@@ -62,7 +62,7 @@ func (e *Env) Term() uint64 {
 	if e.Cluster == nil {
 		return 0
 	}
-	return e.Cluster.Reign()
+	return e.Cluster.LeaderTerm()
 }
 
 // IsFollower reports whether another node must decide on requests.

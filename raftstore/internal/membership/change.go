@@ -15,12 +15,12 @@ import (
 var (
 	// ErrNoMember means that no member has the id.
 	ErrNoMember = errors.New("no such member")
-	// ErrNotLeading means that this node is not the leader. Send the request to the leader.
-	ErrNotLeading = errors.New("this node is not the leader")
+	// ErrNotLeader means that this node is not the leader. Send the request to the leader.
+	ErrNotLeader = errors.New("this node is not the leader")
 	// ErrUnsafe means that the cluster would lose its majority.
 	ErrUnsafe = errors.New("the cluster would be left without a majority")
-	// ErrNoHeir means that the requested node cannot become the leader, or that no node can.
-	ErrNoHeir = errors.New("the leadership cannot be handed over")
+	// ErrNoNextLeader means that the requested node cannot become the leader, or that no node can.
+	ErrNoNextLeader = errors.New("the leadership cannot be handed over")
 )
 
 // ErrTransferFailed refuses a transfer to a node after an earlier one failed in the same term.
@@ -69,12 +69,12 @@ func (m *Membership) beginChange(ctx context.Context) error {
 
 func (m *Membership) endChange() { <-m.changes }
 
-// leading returns raft and the configuration, or ErrNotLeading.
+// leading returns raft and the configuration, or ErrNotLeader.
 func (m *Membership) leading() (Consensus, configuration, error) {
 	r := m.consensus()
 	c, known := m.configuration()
 	if r == nil || !known || r.State() != raft.Leader {
-		return nil, c, ErrNotLeading
+		return nil, c, ErrNotLeader
 	}
 	return r, c, nil
 }
@@ -83,7 +83,7 @@ func (m *Membership) leading() (Consensus, configuration, error) {
 //
 // It never removes the last voter. Unless force is set, it also refuses a removal that would leave
 // no live majority. A leader asked to remove itself transfers the leadership and returns
-// ErrNotLeading; the caller then asks the new leader.
+// ErrNotLeader; the caller then asks the new leader.
 func (m *Membership) Remove(ctx context.Context, id string, force bool) error {
 	if err := m.beginChange(ctx); err != nil {
 		return err
@@ -109,7 +109,7 @@ func (m *Membership) Remove(ctx context.Context, id string, force bool) error {
 		if err := m.transfer(ctx, r, &c, ""); err != nil {
 			return err
 		}
-		return fmt.Errorf("%w: node %s transferred the leadership so that it can be removed: repeat the request", ErrNotLeading, id)
+		return fmt.Errorf("%w: node %s transferred the leadership so that it can be removed: repeat the request", ErrNotLeader, id)
 	}
 	f := r.RemoveServer(s.ID, c.index, m.o.ChangeTimeout)
 	if err := await(ctx, f); err != nil {
@@ -150,9 +150,9 @@ func (m *Membership) transferTarget(c *configuration, id string) (raft.Server, e
 		best, unfit := m.successor(c)
 		switch {
 		case best == "" && unfit == "":
-			return raft.Server{}, fmt.Errorf("%w: no other voter is alive", ErrNoHeir)
+			return raft.Server{}, fmt.Errorf("%w: no other voter is alive", ErrNoNextLeader)
 		case best == "":
-			return raft.Server{}, fmt.Errorf("%w: no other voter is alive and fit to lead: %s", ErrNoHeir, unfit)
+			return raft.Server{}, fmt.Errorf("%w: no other voter is alive and fit to lead: %s", ErrNoNextLeader, unfit)
 		}
 		id = best
 	}
@@ -163,15 +163,15 @@ func (m *Membership) transferTarget(c *configuration, id string) (raft.Server, e
 	case id == m.identity.NodeID():
 		return s, nil
 	case s.Suffrage != raft.Voter:
-		return s, fmt.Errorf("%w: node %s has no vote yet, it has to catch up first", ErrNoHeir, id)
+		return s, fmt.Errorf("%w: node %s has no vote yet, it has to catch up first", ErrNoNextLeader, id)
 	case !m.isAlive(id):
-		return s, fmt.Errorf("%w: node %s has not been heard for %s", ErrNoHeir, id, m.o.Contact)
+		return s, fmt.Errorf("%w: node %s has not been heard for %s", ErrNoNextLeader, id, m.o.Contact)
 	}
 	if k, _ := m.peers.get(id); k.unfit != "" {
-		return s, fmt.Errorf("%w: node %s is not fit to lead: %s", ErrNoHeir, id, k.unfit)
+		return s, fmt.Errorf("%w: node %s is not fit to lead: %s", ErrNoNextLeader, id, k.unfit)
 	}
 	if m.transferFailed(s.ID) {
-		return s, fmt.Errorf("%w: node %s: %w", ErrNoHeir, id, ErrTransferFailed)
+		return s, fmt.Errorf("%w: node %s: %w", ErrNoNextLeader, id, ErrTransferFailed)
 	}
 	return s, nil
 }

@@ -273,7 +273,7 @@ func foundUnderFaults(t *testing.T, rng *rand.Rand) {
 		t.Errorf("%d nodes have founded a cluster, expected were %d", len(members), expect)
 		for _, s := range nodes {
 			me := s.identity.get()
-			t.Logf("node %s: cluster %q, founders %v, promise %+v, %d incarnations", me.NodeID, me.ClusterID, me.Founders, me.Promise, len(me.Lives))
+			t.Logf("node %s: cluster %q, founders %v, promise %+v, %d incarnations", me.NodeID, me.ClusterID, me.Founders, me.Promise, len(me.Incarnations))
 		}
 		return
 	}

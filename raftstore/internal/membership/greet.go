@@ -43,7 +43,7 @@ func (m *Membership) sendHello(ctx context.Context, address string) (r helloResu
 		return r
 	}
 	m.learn(h)
-	if r.response.Refusal != nil || !r.response.Believed {
+	if r.response.Refusal != nil || !r.response.Trusted {
 		// Do not admit a node that does not trust this node. Verify it only to report problems.
 		r.rejection = m.verify(h)
 		return r

@@ -34,11 +34,11 @@ type Hello struct {
 	// field; their commands have the version in Protocol.
 	Commands int `json:"commands,omitempty"`
 
-	ClusterID string `json:"cluster_id,omitempty"` // empty if the node has no cluster yet
-	NodeID    string `json:"node_id"`
-	Directory string `json:"directory"`
-	Since     uint64 `json:"since,omitempty"` // index of the configuration that added the node
-	Lives     []Life `json:"lives"`           // incarnations, oldest first
+	ClusterID    string        `json:"cluster_id,omitempty"` // empty if the node has no cluster yet
+	NodeID       string        `json:"node_id"`
+	Directory    string        `json:"directory"`
+	Since        uint64        `json:"since,omitempty"` // index of the configuration that added the node
+	Incarnations []Incarnation `json:"lives"`           // incarnations, oldest first
 
 	LastIndex uint64 `json:"last_index,omitempty"` // last index in the node's log or snapshot
 	LastTerm  uint64 `json:"last_term,omitempty"`
@@ -66,7 +66,7 @@ type Hello struct {
 // helloPeers bounds how many addresses are learned from one Hello.
 const helloPeers = 64
 
-func (h *Hello) incarnation() Life { return h.Lives[len(h.Lives)-1] }
+func (h *Hello) incarnation() Incarnation { return h.Incarnations[len(h.Incarnations)-1] }
 
 // commandVersion returns the newest version of commands that the node reads.
 func (h *Hello) commandVersion() int { return cmp.Or(h.Commands, h.Protocol) }
@@ -76,15 +76,15 @@ func (h *Hello) check() error {
 	if err := peernet.ValidNodeID(h.NodeID); err != nil {
 		return err
 	}
-	if h.Directory == "" || len(h.Lives) == 0 || len(h.Lives) > maxIncarnations || h.Address == "" || h.incarnation().ID == "" {
+	if h.Directory == "" || len(h.Incarnations) == 0 || len(h.Incarnations) > maxIncarnations || h.Address == "" || h.incarnation().ID == "" {
 		return errors.New("raftstore: the hello does not identify its sender")
 	}
 	return nil
 }
 
 // hadIncarnation reports whether l is in the node's history, or older than all of it.
-func (h *Hello) hadIncarnation(l Life) bool {
-	return l.Incarnation < h.Lives[0].Incarnation || slices.Contains(h.Lives, l)
+func (h *Hello) hadIncarnation(l Incarnation) bool {
+	return l.Number < h.Incarnations[0].Number || slices.Contains(h.Incarnations, l)
 }
 
 // A Refusal explains why one node does not trust another.
@@ -103,9 +103,9 @@ func (r *Refusal) err() error { return fmt.Errorf("%w: %s", ErrRefused, r.Why) }
 type HelloAnswer struct {
 	Hello   Hello    `json:"hello"`
 	Refusal *Refusal `json:"refusal,omitempty"`
-	// Believed means that the responder trusts the sender as a raft peer. It is false without a
+	// Trusted means that the responder trusts the sender as a raft peer. It is false without a
 	// Refusal for a trial, and if the sender is not known as a member of the responder's cluster.
-	Believed bool `json:"believed"`
+	Trusted bool `json:"believed"`
 	// Removed means that the sender is missing from the committed configuration at index
 	// Configuration.
 	Removed       bool   `json:"removed,omitempty"`
@@ -149,7 +149,7 @@ func (m *Membership) verify(h *Hello) *Refusal {
 // verifyHistory compares h with this node's record of the sender.
 func (m *Membership) verifyHistory(h *Hello, me string) *Refusal {
 	k, ok := m.peers.get(h.NodeID)
-	if !ok || k.Life == h.incarnation().ID && k.admitted {
+	if !ok || k.IncarnationID == h.incarnation().ID && k.admitted {
 		return nil // a running node does not lose committed entries
 	}
 	stale := &Refusal{Final: true, Stale: true,
@@ -157,9 +157,9 @@ func (m *Membership) verifyHistory(h *Hello, me string) *Refusal {
 	switch {
 	case k.Directory != h.Directory && h.Since > k.Since: // removed and added again
 		return nil
-	case k.Directory != h.Directory, h.LastIndex < k.Floor, h.incarnation().Incarnation < k.Incarnation:
+	case k.Directory != h.Directory, h.LastIndex < k.Floor, h.incarnation().Number < k.Incarnation:
 		return stale
-	case !h.hadIncarnation(Life{k.Incarnation, k.Life}):
+	case !h.hadIncarnation(Incarnation{k.Incarnation, k.IncarnationID}):
 		return stale
 	}
 	return nil
@@ -168,10 +168,10 @@ func (m *Membership) verifyHistory(h *Hello, me string) *Refusal {
 // checkDuplicate refuses h if the node's previous incarnation is still running at its old address.
 func (m *Membership) checkDuplicate(ctx context.Context, h *Hello) *Refusal {
 	k, ok := m.peers.get(h.NodeID)
-	if !ok || !k.admitted || k.Life == h.incarnation().ID || k.Address == "" {
+	if !ok || !k.admitted || k.IncarnationID == h.incarnation().ID || k.Address == "" {
 		return nil
 	}
-	if other, reachable := m.probe(ctx, k.Address); !reachable || other.NodeID != h.NodeID || other.incarnation().ID != k.Life {
+	if other, reachable := m.probe(ctx, k.Address); !reachable || other.NodeID != h.NodeID || other.incarnation().ID != k.IncarnationID {
 		return nil
 	}
 	if h.ClusterID == "" {
@@ -197,7 +197,7 @@ func idTaken(id, holder, duplicate, directory string) *Refusal {
 func (m *Membership) checkAddress(ctx context.Context, h *Hello) *Refusal {
 	k, _ := m.peers.get(h.NodeID)
 	owner := m.nodeAt(h.Address, h.NodeID)
-	if owner == "" || k.admitted && k.Life == h.incarnation().ID && k.Address == h.Address {
+	if owner == "" || k.admitted && k.IncarnationID == h.incarnation().ID && k.Address == h.Address {
 		return nil
 	}
 	other, reachable := m.probe(ctx, h.Address)
@@ -264,7 +264,7 @@ func (m *Membership) handleHello(ctx context.Context, h *Hello) (HelloAnswer, er
 		return a, nil // --join lists this node's own address
 	}
 	var err error
-	if a.Believed, a.Refusal, err = m.acceptHello(ctx, h); err != nil {
+	if a.Trusted, a.Refusal, err = m.acceptHello(ctx, h); err != nil {
 		return a, err
 	}
 	m.learn(h)

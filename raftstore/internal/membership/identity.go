@@ -29,11 +29,11 @@ const (
 // ErrIdentity means that a data directory belongs to another node or must not be used again.
 var ErrIdentity = errors.New("raftstore: the data directory is not this node's")
 
-// A Life is an incarnation: one run of the process on a data directory. Its random ID distinguishes
+// An Incarnation is one run of the process on a data directory. Its random ID distinguishes
 // two copies of a directory that have reached the same incarnation number.
-type Life struct {
-	Incarnation uint64 `json:"incarnation"` // 1 is the first
-	ID          string `json:"id"`
+type Incarnation struct {
+	Number uint64 `json:"incarnation"` // 1 is the first
+	ID     string `json:"id"`
 }
 
 // Founder is a member of a cluster's first configuration, as it was when the cluster was agreed on.
@@ -59,11 +59,11 @@ func (p *Proposal) same(q *Proposal) bool {
 // A Record is the content of node.json. It is copied by value, so its slices must be replaced
 // instead of modified.
 type Record struct {
-	ClusterID string `json:"cluster_id,omitempty"` // empty: none yet
-	NodeID    string `json:"node_id"`
-	Directory string `json:"directory"`       // random id of the data directory
-	Since     uint64 `json:"since,omitempty"` // index of the configuration that added the node
-	Lives     []Life `json:"lives"`           // incarnations, oldest first
+	ClusterID    string        `json:"cluster_id,omitempty"` // empty: none yet
+	NodeID       string        `json:"node_id"`
+	Directory    string        `json:"directory"`       // random id of the data directory
+	Since        uint64        `json:"since,omitempty"` // index of the configuration that added the node
+	Incarnations []Incarnation `json:"lives"`           // incarnations, oldest first
 
 	Promise   *Proposal `json:"promise,omitempty"`
 	Proposals uint64    `json:"proposals,omitempty"`  // how many this node has made
@@ -74,7 +74,7 @@ type Record struct {
 	Unusable  string    `json:"unusable,omitempty"`   // why the directory must not be used again
 }
 
-func (s *Record) incarnation() Life { return s.Lives[len(s.Lives)-1] }
+func (s *Record) incarnation() Incarnation { return s.Incarnations[len(s.Incarnations)-1] }
 
 // A Server is an entry in a peers file, which has the format of raft's peers.json.
 type Server struct {
@@ -119,11 +119,11 @@ func OpenIdentity(fs vfs.FS, dir, nodeID string) (*Identity, error) {
 	if err := next.usable(dir, nodeID); err != nil {
 		return nil, err
 	}
-	incarnation := Life{Incarnation: 1, ID: randomID()}
-	if len(next.Lives) > 0 {
-		incarnation.Incarnation = next.incarnation().Incarnation + 1
+	incarnation := Incarnation{Number: 1, ID: randomID()}
+	if len(next.Incarnations) > 0 {
+		incarnation.Number = next.incarnation().Number + 1
 	}
-	next.Lives = append(slices.Clone(next.Lives[max(0, len(next.Lives)+1-maxIncarnations):]), incarnation)
+	next.Incarnations = append(slices.Clone(next.Incarnations[max(0, len(next.Incarnations)+1-maxIncarnations):]), incarnation)
 	if err := makeClusterDir(fs, dir); err != nil {
 		return nil, err
 	}
@@ -145,7 +145,7 @@ func ReadIdentity(fs vfs.FS, dir string) (*Identity, error) {
 	if err != nil {
 		return nil, err
 	}
-	if ok && (i.record.NodeID == "" || i.record.Directory == "" || len(i.record.Lives) == 0) {
+	if ok && (i.record.NodeID == "" || i.record.Directory == "" || len(i.record.Incarnations) == 0) {
 		return nil, fmt.Errorf("%w: %s is incomplete", ErrDamaged, i.path)
 	}
 	return i, nil
@@ -227,8 +227,8 @@ func (i *Identity) NodeID() string { return i.get().NodeID }
 // ClusterID returns the cluster's id, or "" if the node belongs to no cluster.
 func (i *Identity) ClusterID() string { return i.get().ClusterID }
 
-// Life returns the current incarnation.
-func (i *Identity) Life() Life {
+// Incarnation returns the current incarnation.
+func (i *Identity) Incarnation() Incarnation {
 	s := i.get()
 	return s.incarnation()
 }

@@ -30,15 +30,15 @@ func TestEachStartIsANewIncarnation(t *testing.T) {
 	if first.Directory == "" || first.Directory != second.Directory {
 		t.Errorf("directories are %q and %q", first.Directory, second.Directory)
 	}
-	if len(second.Lives) != 2 || second.Lives[0] != first.incarnation() || second.incarnation().Incarnation != 2 || second.incarnation().ID == first.incarnation().ID {
-		t.Errorf("incarnations are %v and then %v", first.Lives, second.Lives)
+	if len(second.Incarnations) != 2 || second.Incarnations[0] != first.incarnation() || second.incarnation().Number != 2 || second.incarnation().ID == first.incarnation().ID {
+		t.Errorf("incarnations are %v and then %v", first.Incarnations, second.Incarnations)
 	}
 	for range 2 * maxIncarnations {
 		openIdentity(t, fs, "n1")
 	}
 	last := openIdentity(t, fs, "n1").get()
-	if len(last.Lives) != maxIncarnations || last.incarnation().Incarnation != 2*maxIncarnations+3 {
-		t.Errorf("%d incarnations are kept, the last is %d", len(last.Lives), last.incarnation().Incarnation)
+	if len(last.Incarnations) != maxIncarnations || last.incarnation().Number != 2*maxIncarnations+3 {
+		t.Errorf("%d incarnations are kept, the last is %d", len(last.Incarnations), last.incarnation().Number)
 	}
 }
 
@@ -120,13 +120,13 @@ func TestIdentityAndPowerCuts(t *testing.T) {
 	for range 50 {
 		i, err := OpenIdentity(fs, "data", "n1")
 		rafttest.NoError(t, err)
-		incarnation := i.Life()
+		incarnation := i.Incarnation()
 		rafttest.NoError(t, i.change(func(s *Record) error { s.Since++; return nil }))
 		since := i.get().Since
 		after := fs.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: rng.IntN(101), RNG: rng})
 		got, err := ReadIdentity(after, "data")
 		if err != nil || got.record.incarnation() != incarnation || got.record.Since != since {
-			t.Fatalf("after a cut: %v, incarnation %v, since %d; acknowledged were %v and %d", err, got.record.Lives, got.record.Since, incarnation, since)
+			t.Fatalf("after a cut: %v, incarnation %v, since %d; acknowledged were %v and %d", err, got.record.Incarnations, got.record.Since, incarnation, since)
 		}
 		fs = after
 	}
@@ -181,7 +181,7 @@ func TestFoundAfterACrash(t *testing.T) {
 }
 
 func FuzzHello(f *testing.F) {
-	b, err := json.Marshal(Hello{Protocol: 1, NodeID: "n1", Directory: "d", Address: "a", Lives: []Life{{1, "x"}}})
+	b, err := json.Marshal(Hello{Protocol: 1, NodeID: "n1", Directory: "d", Address: "a", Incarnations: []Incarnation{{1, "x"}}})
 	rafttest.NoError(f, err)
 	f.Add(b)
 	f.Add([]byte(`{"lives":[]}`))

@@ -387,7 +387,7 @@ func TestRemoval(t *testing.T) {
 		ps := startCluster(t, n)
 		leader, gone, away := ps[0], ps[1], ps[2]
 		ctx := t.Context()
-		rafttest.ErrorContains(t, gone.Remove(ctx, away.id, false), ErrNotLeading)
+		rafttest.ErrorContains(t, gone.Remove(ctx, away.id, false), ErrNotLeader)
 		rafttest.ErrorContains(t, leader.Remove(ctx, "n9", false), ErrNoMember, "n1, n2, n3")
 
 		// With one voter down, the majority needs both of the others.
@@ -455,7 +455,7 @@ func awaitLiveVoters(t *testing.T, leader *peerNode, without string, voters int)
 func TestRemovingLeaderTransfersLeadership(t *testing.T) {
 	inBubble(t, func(t *testing.T, n *network) {
 		ps := startCluster(t, n)
-		rafttest.ErrorContains(t, ps[0].Remove(t.Context(), ps[0].id, false), ErrNotLeading, "repeat the request")
+		rafttest.ErrorContains(t, ps[0].Remove(t.Context(), ps[0].id, false), ErrNotLeader, "repeat the request")
 		rest := leaderFirst(t, ps)
 		if rest[0] == ps[0] {
 			t.Fatal("the leader did not change")
@@ -470,10 +470,10 @@ func TestTransfer(t *testing.T) {
 	inBubble(t, func(t *testing.T, n *network) {
 		ps := startCluster(t, n)
 		ctx := t.Context()
-		rafttest.ErrorContains(t, ps[1].Transfer(ctx, ""), ErrNotLeading)
+		rafttest.ErrorContains(t, ps[1].Transfer(ctx, ""), ErrNotLeader)
 		rafttest.ErrorContains(t, ps[0].Transfer(ctx, "n9"), ErrNoMember, "n1, n2, n3")
 		rafttest.ErrorContains(t, ps[0].Transferable("n9"), ErrNoMember, "n1, n2, n3")
-		rafttest.ErrorContains(t, ps[1].Transferable(""), ErrNotLeading)
+		rafttest.ErrorContains(t, ps[1].Transferable(""), ErrNotLeader)
 		rafttest.NoError(t, errors.Join(ps[0].Transferable(""), ps[0].Transferable(ps[2].id), ps[0].Transferable(ps[0].id)))
 		rafttest.NoError(t, ps[0].Transfer(ctx, ps[0].id))
 		rafttest.NoError(t, ps[0].Transfer(ctx, ps[2].id))
@@ -485,8 +485,8 @@ func TestTransfer(t *testing.T) {
 		now = leaderFirst(t, ps)
 		now[1].down(t)
 		time.Sleep(now[0].o.Contact + time.Second)
-		rafttest.ErrorContains(t, now[0].Transfer(ctx, now[1].id), ErrNoHeir, "not been heard")
-		rafttest.ErrorContains(t, now[0].Transferable(now[1].id), ErrNoHeir, "not been heard")
+		rafttest.ErrorContains(t, now[0].Transfer(ctx, now[1].id), ErrNoNextLeader, "not been heard")
+		rafttest.ErrorContains(t, now[0].Transferable(now[1].id), ErrNoNextLeader, "not been heard")
 	})
 }
 
@@ -496,14 +496,14 @@ func TestTransferSkipsUnfitNodes(t *testing.T) {
 		told := func(p *peerNode) bool { k, _ := ps[0].peers.get(p.id); return (k.unfit != "") == p.full.Load() }
 		ps[1].full.Store(true)
 		eventually(t, "the report of the full disk", func() bool { return told(ps[1]) })
-		rafttest.ErrorContains(t, ps[0].Transferable(ps[1].id), ErrNoHeir, ps[1].id, "its disk is full")
+		rafttest.ErrorContains(t, ps[0].Transferable(ps[1].id), ErrNoNextLeader, ps[1].id, "its disk is full")
 		c, _ := ps[0].configuration()
 		if target, err := ps[0].transferTarget(&c, ""); err != nil || string(target.ID) != ps[2].id {
 			t.Errorf("the transfer target is %s: %v", target.ID, err)
 		}
 		ps[2].full.Store(true)
 		eventually(t, "the report of the second full disk", func() bool { return told(ps[2]) })
-		rafttest.ErrorContains(t, ps[0].Transfer(t.Context(), ""), ErrNoHeir, ps[1].id, ps[2].id, "its disk is full")
+		rafttest.ErrorContains(t, ps[0].Transfer(t.Context(), ""), ErrNoNextLeader, ps[1].id, ps[2].id, "its disk is full")
 		ps[1].full.Store(false)
 		eventually(t, "the report of free space", func() bool { return told(ps[1]) })
 		rafttest.NoError(t, ps[0].Transfer(t.Context(), ""))

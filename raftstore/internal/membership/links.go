@@ -10,8 +10,8 @@ const maxMissedHellos = 3
 
 // A silence counts the hellos that one incarnation of a member has missed in a row.
 type silence struct {
-	life   string // empty if the member has never been met
-	missed int
+	incarnation string // empty if the member has never been met
+	missed      int
 }
 
 // noteSilences updates the silences after a hello to every member.
@@ -26,9 +26,9 @@ func (m *Membership) noteSilences(c *configuration, responded map[string]bool) {
 			continue
 		}
 		k, _ := m.peers.get(id)
-		silences[id] = silence{k.Life, 1}
-		if before[id].life == k.Life {
-			silences[id] = silence{k.Life, before[id].missed + 1}
+		silences[id] = silence{k.IncarnationID, 1}
+		if before[id].incarnation == k.IncarnationID {
+			silences[id] = silence{k.IncarnationID, before[id].missed + 1}
 		}
 	}
 	m.mu.Lock()
@@ -38,13 +38,13 @@ func (m *Membership) noteSilences(c *configuration, responded map[string]bool) {
 
 // unreachedLocked returns the value of Hello.Unreached.
 func (m *Membership) unreachedLocked() map[string]string {
-	lives := map[string]string{}
+	incarnations := map[string]string{}
 	for id, s := range m.silences {
 		if s.missed >= maxMissedHellos {
-			lives[id] = s.life
+			incarnations[id] = s.incarnation
 		}
 	}
-	return lives
+	return incarnations
 }
 
 // BrokenLinks returns the pairs of members of which the first has reported that it cannot connect to the
@@ -56,9 +56,9 @@ func (m *Membership) BrokenLinks() (links [][2]string) {
 		for _, to := range slices.Sorted(maps.Keys(reporter.unreached)) {
 			k, _ := m.peers.get(to)
 			if to == me.NodeID {
-				k.Life = me.incarnation().ID
+				k.IncarnationID = me.incarnation().ID
 			}
-			if life := reporter.unreached[to]; life == "" || life == k.Life {
+			if incarnation := reporter.unreached[to]; incarnation == "" || incarnation == k.IncarnationID {
 				links = append(links, [2]string{from, to})
 			}
 		}

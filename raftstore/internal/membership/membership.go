@@ -315,7 +315,7 @@ func (m *Membership) hello() Hello {
 	me := m.identity.get()
 	h := Hello{
 		Protocol: Protocol, Commands: commandVersion, Version: m.o.Version, ZoneRules: timezone.Current().Version,
-		ClusterID: me.ClusterID, NodeID: me.NodeID, Directory: me.Directory, Since: me.Since, Lives: me.Lives,
+		ClusterID: me.ClusterID, NodeID: me.NodeID, Directory: me.Directory, Since: me.Since, Incarnations: me.Incarnations,
 		Address: m.o.Address, API: m.o.API, Promise: me.Promise,
 		Peers: m.peers.addresses(),
 	}
@@ -352,7 +352,7 @@ func (m *Membership) readyForHello(trial bool) bool {
 	opened := m.last != nil && (trial || m.trialPassed)
 	m.mu.Unlock()
 	me := m.identity.get()
-	return opened || me.ClusterID == "" || me.Founders != nil && len(me.Lives) == 1
+	return opened || me.ClusterID == "" || me.Founders != nil && len(me.Incarnations) == 1
 }
 
 // learn records the addresses in a hello. They are used for discovery and imply no trust.

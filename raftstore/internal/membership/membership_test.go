@@ -205,7 +205,7 @@ func TestHelloAdmitsBothNodes(t *testing.T) {
 		if id, ok := a.NodeOf("a2"); id != "n2" || !ok {
 			t.Errorf("NodeOf returned %q, want n2", id)
 		}
-		if k, _ := b.peers.get("n1"); k.Address != "a1" || k.API != "api.a1" || k.Life != a.identity.Life().ID {
+		if k, _ := b.peers.get("n1"); k.Address != "a1" || k.API != "api.a1" || k.IncarnationID != a.identity.Incarnation().ID {
 			t.Errorf("n2 knows of n1 %+v", k)
 		}
 	})
@@ -322,7 +322,7 @@ func TestARefusedCopyIsNotRemembered(t *testing.T) {
 		greet(t, b)
 		rafttest.NoError(t, errors.Join(b.Admit("n1"), b.Admit("n3"), leader.Admit("n2"), other.Admit("n2")))
 		for _, m := range []*testNode{leader, other} {
-			if k, _ := m.peers.get("n2"); k.Life != b.identity.Life().ID {
+			if k, _ := m.peers.get("n2"); k.IncarnationID != b.identity.Incarnation().ID {
 				t.Errorf("%s knows of n2 %+v", m.identity.NodeID(), k)
 			}
 		}
@@ -343,13 +343,13 @@ func TestCopyOfFounderNeedsTrialRound(t *testing.T) {
 		copied := copyOf(t, fs)
 		r := other.sendHello(t.Context(), "a2")
 		rafttest.NoError(t, errors.Join(r.err, other.Admit("n2"))) // the first incarnation needs no trial
-		incarnation := b.identity.Life()
+		incarnation := b.identity.Incarnation()
 		b.shutDown()
 		n.startNode(copied, "n2", "a2", joining("", "a3"))
 		if r := other.sendHello(t.Context(), "a2"); !errors.Is(r.err, errStarting) {
 			t.Errorf("before its trial round the copy responded %+v", r.response)
 		}
-		if k, _ := other.peers.get("n2"); k.Life != incarnation.ID {
+		if k, _ := other.peers.get("n2"); k.IncarnationID != incarnation.ID {
 			t.Errorf("the record of n2 is %+v", k)
 		}
 	})
@@ -376,7 +376,7 @@ func TestGreetWaitsForStartingNode(t *testing.T) {
 				}
 				time.AfterFunc(3*time.Second, func() { knows.Opened(func() (uint64, uint64) { return 25, 1 }) })
 				rafttest.ErrorContains(t, b.Greet(t.Context()), ErrRefused, "n2")
-				if k, _ := other.peers.get("n2"); k.Life == b.identity.Life().ID {
+				if k, _ := other.peers.get("n2"); k.IncarnationID == b.identity.Incarnation().ID {
 					t.Error("the copy is remembered")
 				}
 			})
@@ -735,7 +735,7 @@ func TestPeerRecordsAreBounded(t *testing.T) {
 	a := n.startNode(vfs.NewMem(), "n1", "a1").member("c", 1, 20)
 	for i := range 10 * maxPeers {
 		h := Hello{Protocol: Protocol, ClusterID: "c", NodeID: fmt.Sprint("x", i), Directory: "d", Address: fmt.Sprint("b", i),
-			Lives: []Life{{1, "l"}}, Peers: map[string]string{}}
+			Incarnations: []Incarnation{{1, "l"}}, Peers: map[string]string{}}
 		for k := range 100 {
 			h.Peers[fmt.Sprint("y", i, "-", k)] = "z"
 		}
@@ -780,7 +780,7 @@ func TestIncarnationIsSavedBeforeItIsTrusted(t *testing.T) {
 	rafttest.NoError(t, errors.Join(r.err, a.Admit("n2"), b.Admit("n1")))
 	saved, err := openPeers(fs, "data")
 	rafttest.NoError(t, err)
-	if k, _ := saved.get("n2"); k.Life != b.identity.Life().ID {
+	if k, _ := saved.get("n2"); k.IncarnationID != b.identity.Incarnation().ID {
 		t.Errorf("the saved record is %+v", k)
 	}
 }

@@ -22,13 +22,13 @@ const (
 // incarnation is saved before its hello gets a response; Floor and the addresses are saved
 // periodically.
 type peer struct {
-	Directory   string `json:"directory"`
-	Since       uint64 `json:"since"` // see Record.Since
-	Incarnation uint64 `json:"incarnation"`
-	Life        string `json:"life"`
-	Floor       uint64 `json:"floor"` // a committed index that its log held
-	Address     string `json:"address"`
-	API         string `json:"api,omitempty"`
+	Directory     string `json:"directory"`
+	Since         uint64 `json:"since"` // see Record.Since
+	Incarnation   uint64 `json:"incarnation"`
+	IncarnationID string `json:"life"`
+	Floor         uint64 `json:"floor"` // a committed index that its log held
+	Address       string `json:"address"`
+	API           string `json:"api,omitempty"`
 
 	admitted  bool      // verified since this node started
 	unsaved   bool      // its incarnation is not on disk yet, so Admit refuses it
@@ -95,7 +95,7 @@ func (p *peers) save() error {
 		return err
 	}
 	for id, saved := range known {
-		if k := p.known[id]; k != nil && k.Life == saved.Life {
+		if k := p.known[id]; k != nil && k.IncarnationID == saved.IncarnationID {
 			k.unsaved = false
 		}
 	}
@@ -126,7 +126,7 @@ func (p *peers) trust(h *Hello, now time.Time) error {
 		p.known[h.NodeID] = k
 	}
 	incarnation := h.incarnation()
-	restarted := k.Life != incarnation.ID
+	restarted := k.IncarnationID != incarnation.ID
 	fresh := restarted || k.Since != h.Since
 	if k.Directory != h.Directory {
 		*k = peer{Directory: h.Directory}
@@ -134,7 +134,7 @@ func (p *peers) trust(h *Hello, now time.Time) error {
 	if fresh || k.Address != h.Address || k.API != h.API {
 		p.dirty = true
 	}
-	k.Since, k.Incarnation, k.Life, k.Address, k.API = h.Since, incarnation.Incarnation, incarnation.ID, h.Address, h.API
+	k.Since, k.Incarnation, k.IncarnationID, k.Address, k.API = h.Since, incarnation.Number, incarnation.ID, h.Address, h.API
 	k.admitted, k.version, k.protocol, k.unfit, k.heard = true, h.Version, h.commandVersion(), h.Unfit, now
 	k.zoneRules, k.unreached, k.last = h.ZoneRules, h.Unreached, max(k.last, h.LastIndex)
 	if fresh {

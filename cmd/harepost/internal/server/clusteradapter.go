@@ -43,8 +43,8 @@ type clusterAdapter struct {
 	isLinkBroken func(term uint64) bool
 }
 
-// Reign implements api.Cluster.
-func (d *clusterAdapter) Reign() uint64 { return d.log.Term() }
+// LeaderTerm implements api.Cluster.
+func (d *clusterAdapter) LeaderTerm() uint64 { return d.log.Term() }
 
 // Certain implements api.Cluster.
 func (d *clusterAdapter) Certain() bool { return d.log.Certain() }
@@ -183,11 +183,11 @@ func explainMembership(err error) error {
 	switch {
 	case err == nil:
 		return nil
-	case errors.Is(err, raftstore.ErrNotLeading):
+	case errors.Is(err, raftstore.ErrNotLeader):
 		return fmt.Errorf("%w: %w", engine.ErrNotLeader, err)
 	case errors.Is(err, raftstore.ErrNoMember):
 		return fmt.Errorf("%w: %w", api.ErrNoNode, err)
-	case errors.Is(err, raftstore.ErrUnsafe), errors.Is(err, raftstore.ErrNoHeir):
+	case errors.Is(err, raftstore.ErrUnsafe), errors.Is(err, raftstore.ErrNoNextLeader):
 		return fmt.Errorf("%w: %w", api.ErrRefused, err)
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, raft.ErrLeadershipLost), errors.Is(err, raft.ErrEnqueueTimeout):
 		return fmt.Errorf("%w: %w", engine.ErrUnknown, err)

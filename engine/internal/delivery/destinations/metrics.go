@@ -77,7 +77,7 @@ func (s *Service) UpdateMetrics() {
 			}
 		}
 		if waitsForSlots(v) {
-			starved.add(v, int64(v.Young)+b.Pending, at)
+			starved.add(v, int64(v.InMemory)+b.Pending, at)
 			w.starved = append(w.starved, schedbridge.StateLane(v.Key))
 		}
 		if lagOf(v, at) > throttledAfter {
@@ -87,7 +87,7 @@ func (s *Service) UpdateMetrics() {
 			w.add(l)
 		}
 		if watched := s.watches[v.Key]; watched != nil || v.Crowding.Limit > 0 {
-			if watched = cmp.Or(watched, new(watch)); watched.observe(v, int64(v.Young)+b.Pending, cpuWait, at) {
+			if watched = cmp.Or(watched, new(watch)); watched.observe(v, int64(v.InMemory)+b.Pending, cpuWait, at) {
 				watches[v.Key] = watched
 			}
 		}

@@ -71,7 +71,7 @@ func (s *Service) NoteFailure(rec *delivery.Record, url uint64, attempt *deliver
 func (s *Service) NoteAccepted(batch []state.Entry) {
 	var last state.Lane
 	for i := range batch {
-		if y := batch[i].Young; y != nil && y.Lane() != last {
+		if y := batch[i].InMemory; y != nil && y.Lane() != last {
 			last = y.Lane()
 			s.lanes.learn(last, y.Accept.Record)
 		}

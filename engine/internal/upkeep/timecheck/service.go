@@ -69,8 +69,8 @@ func latest(entries []state.Entry) (at int64) {
 // timeOf returns when the leader accepted, attempted, replayed or changed an entry's deliveries, or 0.
 func timeOf(e *state.Entry) int64 {
 	switch {
-	case e.Young != nil:
-		return e.Young.ID.UnixMilli()
+	case e.InMemory != nil:
+		return e.InMemory.ID.UnixMilli()
 	case len(e.Deliveries) > 0:
 		return e.Deliveries[0].ID.UnixMilli()
 	case e.Effect != nil:

@@ -95,7 +95,7 @@ func eventOf(e *state.Entry) (ev event, ok bool) {
 		ev.Account, ev.At, ev.accepted, ev.app = m.Account, m.ID.UnixMilli(), int64(len(e.Deliveries)), m.App
 		return ev, !e.Ignored
 	}
-	first, n := e.Young, 1
+	first, n := e.InMemory, 1
 	if len(e.Deliveries) > 0 {
 		first, n = e.Deliveries[0], len(e.Deliveries)
 	}

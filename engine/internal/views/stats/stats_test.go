@@ -29,7 +29,7 @@ func reopen(c *Collector) *Collector {
 // delivered returns the entries that accept and deliver one delivery.
 func delivered(index uint64, a account.ID, at time.Time, latency time.Duration) []state.Entry {
 	return []state.Entry{
-		{Index: index, Young: &state.InMemory{Account: a, ID: delivery.FirstID(at)}},
+		{Index: index, InMemory: &state.InMemory{Account: a, ID: delivery.FirstID(at)}},
 		{Index: index, Attempted: state.Attempted{Account: a, Status: delivery.Delivered, At: at.UnixMilli(), Latency: latency, Succeeded: true}},
 	}
 }
