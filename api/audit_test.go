@@ -112,7 +112,6 @@ func TestEveryChangingRouteIsAuditedOrExempt(t *testing.T) {
 	w := &auditWalk{testServer: s, routes: map[string]bool{}, actions: map[string]bool{}}
 	s.accountWithoutRequest() // as on an upgraded server
 	w.as("admin_token", adminToken)
-	w.ask("POST /v1/audit/start", "", 204, "audit.started")
 	created := w.ask("POST /v1/accounts", `{"name":"acme","trusted":true}`, 201, "account.created trusted key")
 	key, id := created["api_key"].(string), created["account_id"].(string)
 	w.ask("PATCH /v1/accounts/"+id, `{"name":"Acme","suspended":false}`, 200, "account.updated name")
@@ -162,7 +161,7 @@ func TestEveryChangingRouteIsAuditedOrExempt(t *testing.T) {
 			}
 		}
 	}
-	withoutRoute := []audit.Action{audit.NodeAdded, audit.AdminTokenReplaced, audit.LineageRestored, audit.LineageHeld, audit.LineageSplit}
+	withoutRoute := []audit.Action{audit.NodeAdded, audit.AdminTokenReplaced, audit.LineageRestored, audit.LineageHeld, audit.LineageSplit, audit.TrailStarted}
 	for _, action := range audit.Actions {
 		if !w.actions[string(action)] && !slices.Contains(withoutRoute, action) {
 			t.Errorf("no request has caused %s", action)

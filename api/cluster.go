@@ -11,9 +11,6 @@ import (
 )
 
 // A Cluster gives the API access to the node's cluster. Its methods may be called concurrently.
-//
-// A Cluster may also have a method CannotConnectToLeader(term uint64) bool, which must not block. A
-// follower is not ready while that method returns true for the current term.
 type Cluster interface {
 	// LeaderTerm returns the current term if this node is the leader and its engine accepts writes.
 	// Otherwise it returns 0.
@@ -31,6 +28,10 @@ type Cluster interface {
 	// deadline. The error is ErrNotSent if no node has acted or will act on the request, and
 	// ErrUnanswered otherwise. Ask does not retain req or resp. After an error, resp is undefined.
 	Ask(ctx context.Context, id string, req *fasthttp.Request, resp *fasthttp.Response) error
+
+	// CannotConnectToLeader reports whether this node's connections to the leader of a term fail,
+	// so that it is not ready. It must not block.
+	CannotConnectToLeader(term uint64) bool
 
 	// Standing returns this node's role and log position, without contacting other nodes.
 	Standing() Standing

@@ -99,6 +99,8 @@ func (f *fakeCluster) timesAsked() int {
 	return len(f.asked)
 }
 
+func (*fakeCluster) CannotConnectToLeader(uint64) bool { return false }
+
 func (f *fakeCluster) Standing() Standing {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -583,6 +585,8 @@ func (emptyLog) CopyTo(string, uint64) (uint64, error)             { return 0, n
 func (emptyLog) MaxCommandBytes() int                              { return 1 << 20 }
 func (emptyLog) Bytes() int64                                      { return 0 }
 func (emptyLog) NoSpace() error                                    { return nil }
+func (emptyLog) OldestProtocol() (int, string)                     { return engine.Protocol, "" }
+func (emptyLog) Scrub(context.Context) error                       { return nil }
 func (emptyLog) Close() error                                      { return nil }
 
 // A follower is ready and serves stale reads itself.

@@ -83,6 +83,10 @@ func (n *matrixNetwork) LookupTXT(context.Context, string) (values []string, _ e
 func (*matrixNetwork) CheckKnown(string, uint16) (bool, error)         { return true, nil }
 func (*matrixNetwork) CheckHost(context.Context, string, uint16) error { return nil }
 
+func (*matrixNetwork) CheckRequest(context.Context, *transport.Request, time.Duration) *transport.BlockedError {
+	return nil
+}
+
 // newMatrixWorld starts a server that ends with the test, which must be in a synctest bubble.
 func newMatrixWorld(t *testing.T) *matrixWorld {
 	time.Sleep(time.Until(time.Date(2030, time.March, 1, 12, 30, 0, 0, time.UTC)))

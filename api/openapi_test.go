@@ -229,7 +229,6 @@ func TestEveryDocumentedResponse(t *testing.T) {
 	r.general("/v1", slices.Sorted(maps.Keys(c.Operations())))
 	r.particular()
 	r.sessions()
-	r.duringUpgrade()
 	finishRefusedJobs()
 	r.end()
 }
@@ -399,7 +398,6 @@ func (r *tour) refusedBackup(s, closed *testServer) {
 	r.ask(s, 404, "GET", "/v1/audit?account_id=acc_04t9qm2x7c3e0", "", adminToken, "")
 	r.ask(closed, 403, "GET", "/v1/search?q=a&account_id=acc_04t9qm2x7c3e0", "", adminToken, "")
 	r.ask(s, 404, "GET", "/v1/search?q=a&account_id=acc_04t9qm2x7c3e0", "", adminToken, "")
-	r.ask(closed, 403, "POST", "/v1/audit/start", "", adminToken, "")
 	r.ask(closed, 403, "GET", "/v1/sources", "", adminToken, "")
 	r.ask(closed, 403, "GET", "/v1/sources/{name}/refused", "S", adminToken, "")
 	r.ask(closed, 403, "POST", "/v1/sources/{name}/refused/retry", "S", adminToken, "")

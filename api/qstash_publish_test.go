@@ -304,16 +304,6 @@ func TestHideHeadersSparesTheDestinationButNotTheCallback(t *testing.T) {
 	}
 }
 
-func TestHideHeadersIsRefusedWhileANodeWouldSendThem(t *testing.T) {
-	t.Parallel()
-	s, created := startLeaderOf(t, clusterWith030{})
-	const url, hide = "http://127.0.0.1:9999/", "Upstash-Hide-Headers"
-	key := created["api_key"].(string)
-	s.publish(key, url, "", inAnHour, hide+": false")
-	s.do("POST", "/v2/publish/"+url, key, "", hide+": true").refused(409, hide, "n2")
-	s.do("POST", "/v2/schedules/"+url, key, "", hide+": true", "Upstash-Cron: "+rarely).refused(409, hide, "n2")
-}
-
 func TestPeriodIsShownWithoutARate(t *testing.T) {
 	t.Parallel()
 	s, key := startDev(t)

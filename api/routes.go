@@ -22,17 +22,17 @@ func (s *Server) routes(own *native.Handlers, fanOut *svix.API) []web.Route {
 			ID: "createSvixToken", Tag: "Accounts", Summary: "Create an organization's token for /api/v1",
 			Description: "Returns a JWT for Svix's client libraries that is valid for ten years. It works only under /api/v1. An organization without an " +
 				"account gets a trusted one at its first request. Only a change of the server's --svix-jwt-secret revokes the token.",
-			OptionalIn: "SvixTokenRequest", Out: web.Out(200, "SvixToken", "The token."), NoStore: true, Responses: []string{"NotFound", "UpgradeNodes"},
+			OptionalIn: "SvixTokenRequest", Out: web.Out(200, "SvixToken", "The token."), NoStore: true, Responses: []string{"NotFound"},
 		}},
 		{Method: "GET", Path: "/v1/qstash-keys", Access: native.Account, Scope: web.Full, Handle: qstash.GetKeys, Doc: web.Doc{
 			ID: "getQStashKeys", Tag: "Keys and secrets", Summary: "Read the signing keys for /v2",
 			Description: "Returns the keys with which QStash's libraries verify Upstash-Signature. The first use creates them.",
-			Out:         web.Out(200, "QStashKeys", "The keys"), NoStore: true, Responses: []string{"UpgradeNodes"},
+			Out:         web.Out(200, "QStashKeys", "The keys"), NoStore: true,
 		}},
 		{Method: "POST", Path: "/v1/qstash-keys/rotate", Access: native.Account, Scope: web.Full, Handle: qstash.RotateKeys, Doc: web.Doc{
 			ID: "rotateQStashKeys", Tag: "Keys and secrets", Summary: "Rotate the signing keys for /v2",
 			Description: "The next key becomes the current one, and a new key the next one.",
-			Out:         web.Out(200, "QStashKeys", "The new keys"), NoStore: true, Responses: []string{"UpgradeNodes"},
+			Out:         web.Out(200, "QStashKeys", "The new keys"), NoStore: true,
 		}},
 		{Method: "GET", Path: "/v1/backup", Access: admin, Scope: web.Backup, Handle: s.getBackup, Flags: web.Local, Doc: web.Doc{
 			ID: "getBackup", Tag: "Operators", Summary: "Take a backup of the running server",

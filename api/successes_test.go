@@ -30,7 +30,6 @@ func (r *tour) successes() {
 	r.destinations(s, key)
 	r.queues(s, key)
 	r.credentials(s, key)
-	r.ask(s, 204, "POST", "/v1/audit/start", "", adminToken, "")
 	r.ask(s, 200, "GET", "/v1/audit", "", key, "")
 	r.ask(s, 200, "GET", "/v1/search?q=localhost", "", key, "")
 	r.ask(s, 200, "GET", "/v1/backup", "", adminToken, "")

@@ -49,7 +49,6 @@ type AuditChange struct {
 type AuditPage struct {
 	Data       []AuditEntry `json:"data"`
 	NextCursor *string      `json:"next_cursor"` // AuditFilter.Cursor of the next page; nil: this is the last
-	Recording  bool         `json:"recording"`   // false on an upgraded server until StartAudit
 }
 
 // An AuditFilter selects entries. Fields that are set must all match.
@@ -93,10 +92,4 @@ func (c *Client) Audit(ctx context.Context, f AuditFilter) iter.Seq2[AuditEntry,
 		p, err := c.AuditPage(ctx, f)
 		return p.Data, p.NextCursor, err
 	})
-}
-
-// StartAudit starts the audit trail of a server that was upgraded from release 0.2.0, which cannot
-// read the data afterwards. It requires Options.AdminToken, and does nothing if the trail has started.
-func (c *Client) StartAudit(ctx context.Context) error {
-	return c.doAdmin(ctx, http.MethodPost, "/v1/audit/start", nil, nil)
 }

@@ -172,20 +172,3 @@ func TestEveryParameterOfASendIsStoredAndShown(t *testing.T) {
 		}
 	})
 }
-
-func TestParametersAreRefusedWhileANodeCannotReadThem(t *testing.T) {
-	t.Parallel()
-	m, o := newSharedLog(1).member(), testOptions(t, vfs.NewMem())
-	o.Replica = m
-	e := openEngine(t, o)
-	m.lead(t)
-	a := newAccount(t, e)
-	m.older.Store("n2")
-	eachParameter(func(path string, s *Send) {
-		_, err := e.prepare(a, s, nil, e.Now())
-		upgrade, _ := errors.AsType[*UpgradeError](err)
-		if refused := upgrade != nil && upgrade.Node == "n2"; refused != (path == "Policy.RetryOn" || strings.HasSuffix(path, "Callback") || strings.HasPrefix(path, "Params.")) {
-			t.Errorf("%s beside a node of the first release: %v", path, err)
-		}
-	})
-}

@@ -3,7 +3,6 @@ package engine
 import (
 	"bytes"
 	"context"
-	"log/slog"
 	"slices"
 	"testing"
 	"time"
@@ -68,27 +67,6 @@ func TestEveryPrefixOfLogHasChangeAndEntryOrNeither(t *testing.T) {
 	if !deleted {
 		t.Error("the log lacks the deletion")
 	}
-}
-
-func TestTrailWaitsOnServerThatCanGoBack(t *testing.T) {
-	t.Parallel()
-	log := newLogRecorder()
-	o := testOptions(t, vfs.NewMem())
-	o.Logger = slog.New(log)
-	e, ctx := openEngine(t, o), asAdmin(t, "")
-	a := newAccount(t, e) // without an actor, like the previous release
-	succeeds(t)(e.CreateKey(ctx, a))
-	succeeds(t)(e.CreateAccount(ctx, "b"))
-	e.trail.Note(ctx, audit.OfServer(audit.BackupTaken, ""))
-	_, isLogged := log.has("a change is not in the audit trail")
-	if e.RequiredProtocol() != 1 || !isLogged || metric(t, e, `harepost_audit_entries_total{result="logged"}`) != 3 {
-		t.Errorf("the data needs protocol %d; logged: %v", e.RequiredProtocol(), isLogged)
-	}
-	wantActions(t, e)
-	succeeds(t)(e.trail.Start(ctx))
-	succeeds(t)(e.trail.Start(ctx))
-	succeeds(t)(e.CreateKey(ctx, a))
-	wantActions(t, e, audit.TrailStarted, audit.KeyCreated)
 }
 
 func TestTrailIsBackedUpAndErasedWithItsAccount(t *testing.T) {

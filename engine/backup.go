@@ -77,7 +77,7 @@ func (e *Engine) Backup(ctx context.Context) (*Backup, error) {
 }
 
 // StoreID returns the identity of the engine's data, which all nodes of a cluster and all later backups
-// have. The first call creates it. Its errors include [ErrNotLeader] and [*UpgradeError].
+// have. The first call creates it. Its errors include [ErrNotLeader].
 func (e *Engine) StoreID(ctx context.Context) (string, error) {
 	return e.catalog.EnsureStoreID(ctx)
 }

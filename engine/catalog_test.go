@@ -211,37 +211,6 @@ func TestCatalogIsTheSameOnEveryNode(t *testing.T) {
 	})
 }
 
-func TestCatalogWritesNothingUntilUsedAndSupported(t *testing.T) {
-	t.Parallel()
-	m, o := newSharedLog(1).member(), testOptions(t, vfs.NewMem())
-	o.Replica, o.Keyring = m, newKeyring(t, newKeyLine(t, "k1"))
-	e := openEngine(t, o)
-	m.lead(t)
-	a, c, ctx := newAccount(t, e), e.catalog, t.Context()
-	before := m.last()
-	succeeds(t)(c.OrgOf(ctx, a))
-	catalog.NewExpirer(c).Step(t.Context(), e.state())
-
-	m.older.Store("n2")
-	refused := func(results ...any) {
-		t.Helper()
-		if err, ok := results[len(results)-1].(*UpgradeError); !ok || err.Node != "n2" {
-			t.Errorf("got %v, want an error that names n2", results)
-		}
-	}
-	refused(c.CreateApp(ctx, a, fanout.App{}, false))
-	refused(c.CreateEventType(ctx, a, fanout.EventType{Name: "t"}))
-	refused(c.AccountOfOrg(ctx, fanout.DefaultOrg, true))
-	refused(c.OperationalApp(ctx, a, true))
-	refused(c.TokenSecret(ctx))
-	refused(c.SaveResponse(ctx, a, [16]byte{}, nil))
-	if m.last() != before || e.state().Records().Used() {
-		t.Errorf("the log grew from %d to %d entries, or has records", before, m.last())
-	}
-	m.older.Store("")
-	succeeds(t)(c.TokenSecret(ctx))
-}
-
 func TestCatalogSealsCredentials(t *testing.T) {
 	t.Parallel()
 	ctx, first, second := t.Context(), newKeyLine(t, "k1"), newKeyLine(t, "k2")

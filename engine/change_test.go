@@ -50,6 +50,10 @@ func (steeredEgress) CheckKnown(string, uint16) (bool, error)             { retu
 func (steeredEgress) CheckHost(context.Context, string, uint16) error     { return nil }
 func (steeredEgress) LookupTXT(context.Context, string) ([]string, error) { return nil, nil }
 
+func (steeredEgress) CheckRequest(context.Context, *transport.Request, time.Duration) *transport.BlockedError {
+	return nil
+}
+
 // A changeScene is an engine in simulated time, with a receiver that moves from port 1 to port 2.
 type changeScene struct {
 	t        *testing.T

@@ -26,7 +26,7 @@ func (e *Engine) limitFlow(ctx context.Context, a AccountID, s *Send) error {
 	}
 	c := e.destinations.NewFlowChanges(a, term)
 	defer c.Close()
-	if err := c.Add(f, s.QStash.Enabled); err != nil {
+	if err := c.Add(f); err != nil {
 		return err
 	}
 	return c.Commit(ctx)
@@ -53,7 +53,7 @@ func (b *batch) limitFlows(ctx context.Context) {
 		}
 		duplicate, err := b.engine.isDuplicate(b.account, s)
 		if err == nil && !duplicate {
-			err = c.Add(&s.Flow, s.QStash.Enabled)
+			err = c.Add(&s.Flow)
 		}
 		b.results[i].Err = err
 	})

@@ -286,34 +286,10 @@ func TestPurgeFreesIdempotencyKey(t *testing.T) {
 	}
 }
 
-// A rollingUpgrade is the log of a cluster that has a node of the previous release until done is
-// set.
-type rollingUpgrade struct {
-	*member
-	done atomic.Bool
-}
-
-func (u *rollingUpgrade) OpenLog(o LogOptions) (Log, error) {
-	_, err := u.member.OpenLog(o)
-	return u, err
-}
-
-func (u *rollingUpgrade) OldestProtocol() (protocol int, node string) {
-	if u.done.Load() {
-		return Protocol, "n1"
-	}
-	return 1, "n2"
-}
-
-// A send whose key has a former form is found by each node that may lead, before, during and
-// after an upgrade of the cluster.
-func TestFormerIdempotencyKeyIsFoundDuringAndAfterUpgrade(t *testing.T) {
+// A send is a duplicate of one that release 0.1.0 has stored under the key's former form.
+func TestFormerIdempotencyKeyIsFound(t *testing.T) {
 	t.Parallel()
-	u := &rollingUpgrade{member: newSharedLog(1).member()}
-	o := testOptions(t, vfs.NewMem())
-	o.Replica = u
-	e := openEngine(t, o)
-	u.lead(t)
+	e := openEngine(t, testOptions(t, vfs.NewMem()))
 	a := newAccount(t, e)
 	target := receiver(t, func(http.ResponseWriter, *http.Request) {})
 	send := func(body, key, former string) Receipt {
@@ -327,16 +303,13 @@ func TestFormerIdempotencyKeyIsFoundDuringAndAfterUpgrade(t *testing.T) {
 		return r
 	}
 	const key, former = "k", `"k"`
-	before := send("before", former, "") // as the last release accepts it
-	during := send("during", key, former)
-	u.done.Store(true)
+	before := send("before", former, "") // as that release accepted it
 	after := send("after", key, former)
 	for _, c := range []struct {
 		body, key, former string
 		first             Receipt
 	}{
 		{"before", key, former, before},
-		{"during", key, former, during}, {"during", former, "", during}, // by a node of the last release
 		{"after", key, former, after}, {"after", key, "", after},
 	} {
 		if r := send(c.body, c.key, c.former); !r.Duplicate || r.ID != c.first.ID {

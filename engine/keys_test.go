@@ -9,7 +9,6 @@ import (
 
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/fanout"
-	"github.com/harepost/harepost/engine/internal/stored/protocol"
 )
 
 func TestRestrictedKeyIsNeverTakenForFull(t *testing.T) {
@@ -21,9 +20,6 @@ func TestRestrictedKeyIsNeverTakenForFull(t *testing.T) {
 		t.Fatal(err)
 	}
 	a, end := made.Account.ID, time.Date(9000, 1, 1, 0, 0, 0, 0, time.UTC)
-	if _, _, err := e.CreateKeyWith(t.Context(), a, KeyOptions{}); err != nil || e.RequiredProtocol() != protocol.First {
-		t.Fatalf("a plain key: %v, and the data needs protocol %d", err, e.RequiredProtocol())
-	}
 	var field *fanout.FieldError
 	if _, _, err := e.CreateKeyWith(t.Context(), a, KeyOptions{Scope: account.ScopeBackup}); !errors.As(err, &field) {
 		t.Errorf("an account's key for backups: %v", err)
@@ -40,9 +36,6 @@ func TestRestrictedKeyIsNeverTakenForFull(t *testing.T) {
 		t.Fatal(err)
 	}
 	e = openEngine(t, o)
-	if got := e.RequiredProtocol(); got != protocol.Release0_3 {
-		t.Errorf("the data needs protocol %d, so release 0.2.0 would open it", got)
-	}
 	for options, text := range texts {
 		if k, err := e.AuthenticateKey([]byte(text)); err != nil || k.KeyOptions != options || k.Account != a {
 			t.Errorf("%+v: AuthenticateKey = %+v, %v", options, k, err)

@@ -18,9 +18,6 @@ import (
 // Each command comes with the term in which it was decided, as passed to Machine.Lead. A
 // replicated log refuses it with ErrNotLeader once that term is over, and the command never takes
 // effect in another term.
-//
-// A Log should also have a method Scrub(context.Context) error, which deletes all files that hold
-// its entries so far. Without it, erased payloads stay in the log and [Engine.Scrub] fails.
 type Log interface {
 	// Replay calls fn for each command, starting at index from, that is known to be committed when
 	// the log is opened. On one machine that is every command; a replicated log stops at
@@ -49,6 +46,13 @@ type Log interface {
 	// MayDispatch reports whether it is certain that no other node is the leader. It is called
 	// before each attempt and must be cheap.
 	MayDispatch() bool
+
+	// OldestProtocol returns the lowest Protocol among the nodes, and that node's id. A node that
+	// has not reported its version counts as 0.
+	OldestProtocol() (protocol int, node string)
+
+	// Scrub deletes all files that hold the entries so far, and with them the erased payloads.
+	Scrub(context.Context) error
 
 	// Release reports that the state no longer needs the entries below low.
 	Release(low uint64) error
@@ -113,6 +117,10 @@ type Machine interface {
 	// Flush makes the state durable. It returns the durable applied index, and the lowest index
 	// that the state still needs from the log.
 	Flush(ctx context.Context) (applied, low uint64, err error)
+
+	// Needed returns the index from which a log that truncates itself should stay, given the low of
+	// Flush. It is lower while the continuous backup lags.
+	Needed(low uint64) uint64
 
 	// Checkpoint copies the state to dir, which must not exist, and returns the copy's applied
 	// index. The copy shares files with the state, so it takes no space until the state deletes

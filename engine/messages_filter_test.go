@@ -1,7 +1,6 @@
 package engine
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -13,7 +12,6 @@ import (
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/fanout"
-	"github.com/harepost/harepost/engine/internal/stored/protocol"
 	"github.com/harepost/harepost/internal/condition"
 	"github.com/harepost/harepost/internal/filter"
 	"github.com/harepost/harepost/internal/randtest"
@@ -269,7 +267,7 @@ func TestResendDuringTheFilterKeepsThePayload(t *testing.T) {
 	s.verify()
 }
 
-func TestFilterIsFinishedAtAcceptanceInAMixedClusterAndThenByTheNextLeader(t *testing.T) {
+func TestUndecidedFilterIsFinishedByTheNextLeader(t *testing.T) {
 	t.Parallel()
 	box, log := newPostbox(t, 200), newSharedLog(randtest.Seed(t))
 	open := func(m *member) *Engine {
@@ -278,35 +276,17 @@ func TestFilterIsFinishedAtAcceptanceInAMixedClusterAndThenByTheNextLeader(t *te
 		return openEngine(t, o)
 	}
 	first, second := log.member(), log.member()
-	first.views.Store(true)
 	s, next := &shop{t: t, e: open(first)}, open(second)
 	first.lead(t)
 	s.addApp()
 	ep := s.addCostly(box, 1, true)
-	s.wantMiss(s.create(longList(2)), ep)
-	s.create(longList(1))
-	var others []fanout.ID
-	for range 50 {
-		others = append(others, s.addHandled(box.target, fanout.Handling{Filter: costlyFilter(9)}))
-	}
-	_, _, err := s.tryCreate(longList(2), "", nil)
-	if refusal, ok := errors.AsType[*UpgradeError](err); !ok || refusal.Node != "n2" {
-		t.Fatalf("a message with even more work gets %v", err)
-	}
-	for _, id := range others {
-		s.check(s.e.Catalog().DeleteEndpoint(t.Context(), s.a, s.app, fanout.EndpointPrefix.Format(id)))
-	}
-	must.Equal(t, "the protocol", s.e.state().Protocol(), protocol.Release0_3)
-
-	first.views.Store(false)
 	miss := s.createUndecided(2, ep)
 	s.createUndecided(1, ep)
-	must.Equal(t, "the protocol after the upgrade", s.e.state().Protocol(), protocol.Release0_4)
 	first.follow(t)
 	s.e = next
 	second.lead(t)
 	s.setPaused(ep, false)
-	s.wantLists(box, 1, 1)
+	s.wantLists(box, 1)
 	s.wantMiss(miss, ep)
 }
 

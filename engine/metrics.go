@@ -32,12 +32,6 @@ func (e *Engine) registerGauges() {
 	gauge("harepost_script_processes_lost_total", func() float64 { return float64(e.attempts.Scripts.Pool.Lost()) })
 	gauge("harepost_clock_leap_seconds", func() float64 { return e.ClockLeap().Seconds() })
 	gauge("harepost_erased_data_age_seconds", func() float64 { return e.scrubber.Age().Seconds() })
-	gauge("harepost_audit_recording", func() float64 {
-		if e.trail.IsRecording() {
-			return 1
-		}
-		return 0
-	})
 	for _, cause := range core.OutageCauses {
 		gauge(`harepost_outage{cause="`+string(cause)+`"}`, func() float64 {
 			if core.IndexOfOutage(e.Outages(), cause) >= 0 {

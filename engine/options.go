@@ -26,6 +26,7 @@ type Egress interface {
 	Do(req *transport.Request, res *transport.Result)
 	CheckKnown(host string, port uint16) (known bool, err error)
 	CheckHost(ctx context.Context, host string, port uint16) error
+	CheckRequest(ctx context.Context, req *transport.Request, maxWait time.Duration) *transport.BlockedError
 	LookupTXT(ctx context.Context, name string) ([]string, error)
 }
 

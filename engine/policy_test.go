@@ -7,8 +7,6 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
-
-	"github.com/harepost/harepost/engine/internal/stored/protocol"
 )
 
 func replacePolicy(p *Policy) func(*Policy) (*Policy, error) {
@@ -35,9 +33,6 @@ func TestDefaultPolicySurvivesOtherChangesRestartAndBackup(t *testing.T) {
 		if got, err := e.Account(ctx, a); err != nil || got.DefaultPolicy == nil || *got.DefaultPolicy != want || !got.Trusted {
 			t.Errorf("%s: the policy is %+v, trusted %t, %v", when, got.DefaultPolicy, got.Trusted, err)
 		}
-		if got := e.RequiredProtocol(); got != protocol.Release0_3 {
-			t.Errorf("%s: the data needs protocol %d, so release 0.2.0 would open it", when, got)
-		}
 	}
 	closeEngine(t, e)
 	e = openEngine(t, o)
@@ -52,24 +47,4 @@ func TestDefaultPolicySurvivesOtherChangesRestartAndBackup(t *testing.T) {
 	unpack(t, restored.FS, "data", &archive)
 	e = openEngine(t, restored)
 	check("after a restore")
-}
-
-func TestDefaultPolicyWaitsForTheLastNode(t *testing.T) {
-	t.Parallel()
-	log := newSharedLog(1)
-	leader, follower := log.member(), log.member()
-	leader.previous.Store(true)
-	e, other := openMember(t, leader, vfs.NewMem()), openMember(t, follower, vfs.NewMem())
-	leader.lead(t)
-	a, set := newAccount(t, e), replacePolicy(&Policy{MaxAttempts: 9})
-	if err := e.ChangeDefaultPolicy(t.Context(), a, set); !errors.As(err, new(*UpgradeError)) {
-		t.Fatalf("beside release 0.2.0: %v", err)
-	}
-	leader.previous.Store(false)
-	succeeds(t)(e.ChangeDefaultPolicy(t.Context(), a, set))
-	follower.deliverUpTo(all)
-	awaitCondition(t, "the follower to have the policy", func() bool {
-		got, _ := other.Account(t.Context(), a)
-		return got.DefaultPolicy != nil && *got.DefaultPolicy == Policy{MaxAttempts: 9} && !got.Trusted
-	})
 }

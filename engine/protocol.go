@@ -9,20 +9,11 @@ import (
 // cluster exchange their versions. Package engine/internal/stored/protocol lists them.
 const Protocol = protocol.Newest
 
-// RequiredProtocol returns a version that each node needs to read the stored data. It detects
-// records, but not the features of protocol.Trust.
-func (e *Engine) RequiredProtocol() int {
-	if version := e.state().Protocol(); version != 0 {
-		return version
-	}
-	if e.state().Records().Used() {
-		return protocol.Records
-	}
-	return protocol.First
-}
+// BaseProtocol is the version that every leader puts into effect, so every node must read it.
+const BaseProtocol = protocol.Base
 
-// ProtocolLog is implemented by a replicated Log, whose nodes may run neighboring releases.
-type ProtocolLog = core.ProtocolLog
+// RequiredProtocol returns the version that each node needs to read the stored data.
+func (e *Engine) RequiredProtocol() int { return e.state().Protocol() }
 
 // UpgradeError reports that a feature needs a newer release on a node of the cluster.
 type UpgradeError = core.UpgradeError

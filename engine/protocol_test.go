@@ -1,19 +1,45 @@
 package engine
 
 import (
+	"errors"
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/harepost/harepost/engine/command"
+	"github.com/harepost/harepost/engine/internal/stored/protocol"
+	"github.com/harepost/harepost/test/must"
 )
 
-func TestApplicationsRaiseTheRequiredProtocol(t *testing.T) {
+func TestFirstLeaderPutsBaseProtocolIntoEffectBeforeAnythingElse(t *testing.T) {
 	t.Parallel()
-	s := &shop{t: t, opts: testOptions(t, vfs.NewMem())}
-	s.e = openEngine(t, s.opts)
-	before := s.e.RequiredProtocol()
-	s.addApp()
-	s.restart()
-	if after := s.e.RequiredProtocol(); before != 1 || after != 4 {
-		t.Errorf("protocol %d without an application and %d with one, want 1 and 4", before, after)
+	log := newSharedLog(1)
+	first, second := log.member(), log.member()
+	old, next := openMember(t, first, vfs.NewMem()), openMember(t, second, vfs.NewMem())
+	must.Equal(t, "the protocol without a leader", old.RequiredProtocol(), 0)
+	first.lead(t)
+	newAccount(t, old)
+	first.follow(t)
+	second.lead(t)
+	must.Equal(t, "the protocol of the next leader", next.RequiredProtocol(), protocol.Base)
+
+	log.mu.Lock()
+	defer log.mu.Unlock()
+	for i, entry := range log.entries {
+		kind, _, _ := command.Parse(entry[0])
+		if (kind == command.KindUseProtocol) != (i == 0) {
+			t.Errorf("entry %d has a command of kind %d", i+1, kind)
+		}
+	}
+}
+
+func TestVersionThatANodeCannotReadIsRefusedWithItsName(t *testing.T) {
+	t.Parallel()
+	m := newSharedLog(1).member()
+	e := openMember(t, m, vfs.NewMem())
+	m.lead(t)
+	err := e.core.RequireProtocol(protocol.Need{Version: Protocol + 1, Feature: "colors"})
+	if refusal, ok := errors.AsType[*UpgradeError](err); !ok || *refusal != (UpgradeError{Feature: "colors", Node: "n1"}) {
+		t.Errorf("the error is %v", err)
 	}
 }

@@ -13,7 +13,6 @@ import (
 
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/internal/core"
-	"github.com/harepost/harepost/engine/internal/stored/protocol"
 	"github.com/harepost/harepost/internal/audit"
 	"github.com/harepost/harepost/internal/queue"
 	"github.com/harepost/harepost/test/must"
@@ -88,7 +87,6 @@ func wantDeleted(t *testing.T, e *Engine, j Job) {
 	if _, err := e.Queues().Get(j.Account, "q"); !errors.Is(err, ErrNotFound) || j.Status != JobDone || j.Done != deletedBacklog || e.state().Pending() != 0 {
 		t.Errorf("the queue: %v; the job: %+v", err, j)
 	}
-	must.Equal(t, "the protocol", e.RequiredProtocol(), protocol.Release0_3)
 }
 
 func TestInterruptedDeletionOfQueueFinishesByItself(t *testing.T) {
@@ -104,12 +102,10 @@ func TestInterruptedDeletionOfQueueFinishesByItself(t *testing.T) {
 			s.verify()
 		})
 	})
-	t.Run("failover beside a node of release 0.3.0", func(t *testing.T) {
+	t.Run("failover", func(t *testing.T) {
 		simulate(t, func(t *testing.T) {
 			l := newSharedLog(1)
 			first, second := l.member(), l.member()
-			first.views.Store(true)
-			second.views.Store(true)
 			old, next := openMember(t, first, vfs.NewMem()), openMember(t, second, vfs.NewMem())
 			first.lead(t)
 			_, j := interruptDeletion(t, old, newAccount(t, old), target)

@@ -2,15 +2,11 @@ package engine
 
 import (
 	"fmt"
-	"slices"
 	"testing"
 	"time"
 
-	"github.com/cockroachdb/pebble/v2/vfs"
-
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/operations/jobs"
-	"github.com/harepost/harepost/engine/internal/stored/protocol"
 	"github.com/harepost/harepost/engine/job"
 	"github.com/harepost/harepost/test/must"
 )
@@ -89,7 +85,6 @@ func TestBulkReplayOfSendsGoesOldestFirst(t *testing.T) {
 					})
 					replay(s)
 					s.wantInOrder(box, dead, n)
-					must.Equal(t, "the new protocol is in effect", s.e.RequiredProtocol() > protocol.Release0_3, order == "blocked key")
 				})
 			})
 		}
@@ -170,36 +165,7 @@ func TestBulkReplaySendsMessagesFromBeforeTheOrderFirst(t *testing.T) {
 	}
 }
 
-// A node of release 0.3.0 gives a replayed blocker the turn, so all nodes do until that is upgraded.
-func TestReplayedBlockerKeepsItsTurnUntilAllNodesAreUpgraded(t *testing.T) {
-	t.Parallel()
-	box := newPostbox(t, 500)
-	l := newSharedLog(1)
-	first, second := l.member(), l.member()
-	s, follower := &shop{t: t, e: openMember(t, first, vfs.NewMem())}, openMember(t, second, vfs.NewMem())
-	first.lead(t)
-	s.a = newAccount(t, s.e)
-	replay := func(key string) []string {
-		s.failInOrder(box, 3, 2, func(i int, send *Send) { send.OrderingKey, send.SkipFailed = key, i == 0 })
-		before := len(box.received())
-		bulkReplays["replay"](s)
-		s.awaitJobs()
-		s.drain()
-		return slices.Clone(box.received()[before:])
-	}
-	first.views.Store(true)
-	must.Equal(t, "in a mixed cluster", replay("mixed"), []string{"00001", "00000", "00002"})
-	must.Equal(t, "the new protocol is in effect", s.e.RequiredProtocol() > protocol.Release0_3, false)
-
-	first.follow(t)
-	second.lead(t)
-	s.e, follower = follower, s.e
-	must.Equal(t, "after the upgrade", replay("upgraded"), []string{"00000", "00001", "00002"})
-	first.deliverUpTo(all)
-	assertSame(t, "the follower", dumpState(t, follower), dumpState(t, s.e))
-}
-
-func TestSingleReplaysAtBlockedKeyNeedNewProtocolOnlyForTheBlocker(t *testing.T) {
+func TestSingleReplaysAtBlockedKeyKeepTheirOrder(t *testing.T) {
 	t.Parallel()
 	box := newPostbox(t, 500)
 	simulate(t, func(t *testing.T) {
@@ -207,9 +173,8 @@ func TestSingleReplaysAtBlockedKeyNeedNewProtocolOnlyForTheBlocker(t *testing.T)
 		s.failInOrder(box, 3, 2, func(i int, send *Send) { send.OrderingKey, send.SkipFailed = "k", i == 0 })
 		dead, err := s.e.state().ListOldestFirst(s.a, &Filter{Dead: true}, DeliveryID{}, 2)
 		s.check(err)
-		for i, want := range []bool{false, true} {
+		for i := range 2 {
 			succeeds(t)(s.e.Replay(t.Context(), s.a, dead.Deliveries[i].ID))
-			must.Equal(t, "the new protocol is in effect", s.e.RequiredProtocol() > protocol.Release0_3, want)
 		}
 		s.wantInOrder(box, 2, 3)
 	})

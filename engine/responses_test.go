@@ -2,7 +2,6 @@ package engine
 
 import (
 	"context"
-	"errors"
 	"testing"
 	"time"
 
@@ -97,39 +96,4 @@ func TestRetryOnRetriesClientErrors(t *testing.T) {
 			t.Errorf("first attempt %s, the next one %s later", first.Outcome, first.NextAttemptAt.Sub(first.CreatedAt))
 		}
 	})
-}
-
-// The previous release cannot read RetryOn, so it is refused until all nodes are upgraded.
-func TestRetryOnNeedsAllNodesUpgraded(t *testing.T) {
-	t.Parallel()
-	target, _ := rawReceiver(t)
-	m := newSharedLog(1).member()
-	m.older.Store("n2")
-	o := testOptions(t, vfs.NewMem())
-	o.Replica = m
-	e := openEngine(t, o)
-	m.lead(t)
-	a := newAccount(t, e)
-	with, without := sendTo(target, "{}"), sendTo(target, "{}")
-	with.Policy.RetryOn.Add(409)
-	without.Policy.RetryOn.Add(503) // retried in any case
-	refused := func(err error) bool {
-		upgrade, ok := errors.AsType[*UpgradeError](err)
-		return ok && upgrade.Node == "n2" && upgrade.Feature == "delivery.retry_on"
-	}
-	if _, err := e.Send(context.Background(), a, with); !refused(err) {
-		t.Errorf("send: %v", err)
-	}
-	if _, err := e.Send(context.Background(), a, without); err != nil {
-		t.Errorf("send without RetryOn: %v", err)
-	}
-	results := make([]SendResult, 2)
-	e.SendBatch(context.Background(), a, []*Send{with, without}, results)
-	if !refused(results[0].Err) || results[1].Err != nil {
-		t.Errorf("batch: %+v", results)
-	}
-	m.older.Store("")
-	if _, err := e.Send(context.Background(), a, with); err != nil {
-		t.Errorf("send after the upgrade: %v", err)
-	}
 }

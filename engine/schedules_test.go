@@ -19,7 +19,6 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
 	"github.com/harepost/harepost/engine/command"
-	"github.com/harepost/harepost/engine/internal/stored/protocol"
 	"github.com/harepost/harepost/engine/internal/stored/record"
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/test/marker"
@@ -719,33 +718,5 @@ func TestEncryptedBackupKeepsSchedulesQueuesAndCallbacks(t *testing.T) {
 				t.Errorf("the run of %v is %+v, %v", run.PlannedAt, d, err)
 			}
 		}
-	})
-}
-
-func TestCronOfOtherDialectsWaitsForAllNodesToBeUpgraded(t *testing.T) {
-	t.Parallel()
-	var m *member
-	join := func(o *Options) {
-		m = newSharedLog(1).member()
-		m.views.Store(true)
-		o.Replica = m
-	}
-	withPlanner(t, "2027-01-30 12:00Z", join, func(t *testing.T, p *planner) {
-		p.put("s", "CRON_TZ=EST 0 9 ? * 2-6")
-		for _, times := range [][2]string{{"0 9 L * *", ""}, {"0 9 * * Monday", ""}, {"0 0 9 * * ?", ""}, {"0 9 * * *", "utc"}} {
-			_, _, err := p.e.Schedules().Update(t.Context(), p.a, "s", false, func(s *ScheduleSettings) error { s.Cron, s.Zone = times[0], times[1]; return nil })
-			if refusal, ok := errors.AsType[*UpgradeError](err); !ok || refusal.Node != "n2" {
-				t.Errorf("%q gets %v", times, err)
-			}
-		}
-		m.views.Store(false)
-		p.put("s", "0 9 ? * 2-6")
-		must.Equal(t, "next run", p.get("s").Upcoming[0], stamp("2027-02-02 09:00Z"))
-		must.Equal(t, "the protocol with an expression of 0.3.0", p.e.RequiredProtocol(), protocol.Release0_3)
-		p.put("s", "cron(0 9 L * ? *)")
-		must.Equal(t, "the protocol with one of EventBridge", p.e.RequiredProtocol(), protocol.Release0_4)
-		p.stepTo("2027-01-31 09:00Z")
-		must.Equal(t, "runs", p.get("s").Made, 1)
-		must.Equal(t, "next run", p.get("s").Upcoming[0], stamp("2027-02-28 09:00Z"))
 	})
 }

@@ -3,7 +3,6 @@ package engine
 import (
 	"cmp"
 	"context"
-	"errors"
 	"time"
 
 	"github.com/harepost/harepost/engine/internal/upkeep/erasure"
@@ -32,18 +31,11 @@ func (e *Engine) Scrub(ctx context.Context, index uint64) error {
 	return e.scrubber.Scrub(ctx, index, erasure.AllFiles)
 }
 
-// A scrubbableLog is a Log that can delete all files with its entries so far.
-type scrubbableLog interface{ Scrub(context.Context) error }
-
 // scrubLogWait bounds the scrub of the log, which waits for a flush and for other nodes.
 const scrubLogWait = time.Minute
 
 // scrubLog implements erasure.Options.ScrubLog.
 func (e *Engine) scrubLog(ctx context.Context) error {
-	l, ok := e.log.(scrubbableLog)
-	if !ok {
-		return errors.New("engine: the log has no method Scrub(context.Context) error")
-	}
 	if err := e.state().NoSpace(); err != nil {
 		return err
 	}
@@ -56,5 +48,5 @@ func (e *Engine) scrubLog(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, scrubLogWait)
 	defer cancel()
-	return l.Scrub(ctx)
+	return e.log.Scrub(ctx)
 }

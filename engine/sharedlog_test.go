@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"context"
 	"math/rand/v2"
 	"sync"
 	"sync/atomic"
@@ -9,7 +10,6 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/harepost/harepost/engine/command"
-	"github.com/harepost/harepost/engine/internal/stored/protocol"
 )
 
 // A sharedLog simulates a replicated log in memory. The leader's commands commit immediately, and
@@ -35,27 +35,23 @@ type member struct {
 	restore string // result of Prepare
 	alone   bool   // result of LeadsAlone
 
-	machine  Machine
-	first    uint64 // result of FirstIndex
-	next     uint64 // next index to deliver
-	limit    uint64 // highest index to deliver
-	busy     bool   // in Commit
-	hold     bool   // queued commands are not committed
-	closed   bool
-	queue    []Proposal
-	cookies  map[uint64][]any
-	term     uint64 // 0 unless it is the leader
-	noLease  atomic.Bool
-	previous atomic.Bool  // another node reads only protocol.Records
-	views    atomic.Bool  // another node reads only protocol.Release0_3
-	older    atomic.Value // string: the id of a node of release 0.1.0, empty if there is none
-	running  sync.WaitGroup
+	machine Machine
+	first   uint64 // result of FirstIndex
+	next    uint64 // next index to deliver
+	limit   uint64 // highest index to deliver
+	busy    bool   // in Commit
+	hold    bool   // queued commands are not committed
+	closed  bool
+	queue   []Proposal
+	cookies map[uint64][]any
+	term    uint64 // 0 unless it is the leader
+	noLease atomic.Bool
+	running sync.WaitGroup
 }
 
 var (
-	_ Log         = (*member)(nil)
-	_ ProtocolLog = (*member)(nil)
-	_ Replica     = (*member)(nil)
+	_ Log     = (*member)(nil)
+	_ Replica = (*member)(nil)
 )
 
 const all = 1<<64 - 1
@@ -163,19 +159,9 @@ func (m *member) AppendBatch(term uint64, batch []Proposal) error {
 	return nil
 }
 
-// OldestProtocol implements ProtocolLog.
-func (m *member) OldestProtocol() (version int, node string) {
-	if older, _ := m.older.Load().(string); older != "" {
-		return protocol.First, older
-	}
-	if m.previous.Load() {
-		return protocol.Records, "n2"
-	}
-	if m.views.Load() {
-		return protocol.Release0_3, "n2"
-	}
-	return Protocol, "n1"
-}
+func (m *member) OldestProtocol() (version int, node string) { return Protocol, "n1" }
+
+func (m *member) Scrub(context.Context) error { return nil }
 
 func (m *member) MayDispatch() bool    { return !m.noLease.Load() }
 func (m *member) Release(uint64) error { return nil }

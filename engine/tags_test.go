@@ -2,15 +2,11 @@ package engine
 
 import (
 	"errors"
-	"slices"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/cockroachdb/pebble/v2/vfs"
-
 	"github.com/harepost/harepost/engine/fanout"
-	"github.com/harepost/harepost/internal/randtest"
 )
 
 func (s *shop) createTagged(retention time.Duration, tags ...string) fanout.Message {
@@ -76,24 +72,4 @@ func TestCustomerPaysForTheTagsOfItsResends(t *testing.T) {
 	if plain, tagged := resends(), resends("1"+long, "2"+long, "3"+long, "4"+long); plain != 16 || tagged != 8 {
 		t.Errorf("16 KiB pay for %d resends, and for %d with 1 KiB for tags", plain, tagged)
 	}
-}
-
-// A cluster on data of release 0.2.0 must know that all its nodes are newer before it accepts a message.
-func TestMessageIsRefusedUntilEveryNodeCanReadItsTags(t *testing.T) {
-	t.Parallel()
-	leader := newSharedLog(randtest.Seed(t)).member()
-	leader.previous.Store(true)
-	s := &shop{t: t, opts: testOptions(t, vfs.NewMem())}
-	s.opts.Replica = leader
-	s.e = openEngine(t, s.opts)
-	leader.lead(t)
-	s.addApp()
-	if _, _, err := s.tryCreate("{}", "", nil); !errors.As(err, new(*UpgradeError)) || s.e.state().Protocol() != 0 {
-		t.Errorf("a message returns %v, at protocol %d", err, s.e.state().Protocol())
-	}
-	leader.previous.Store(false)
-	if m := s.createTagged(time.Hour, "a"); !slices.Equal(m.Tags, []string{"a"}) || s.countTagged(fanout.ID{1}, "a")[0] != 1 {
-		t.Errorf("after the upgrade, the message has the tags %q", m.Tags)
-	}
-	s.verify()
 }

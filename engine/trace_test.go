@@ -139,16 +139,14 @@ func TestTraceCoversAcceptanceAndAttempts(t *testing.T) {
 	}
 }
 
-func TestTraceIsStoredOnlyWithTracingAndWhenAllNodesReadIt(t *testing.T) {
+func TestTraceIsStoredOnlyWithTracing(t *testing.T) {
 	t.Parallel()
 	for _, tracing := range []bool{false, true} {
-		u := &rollingUpgrade{member: newSharedLog(1).member()}
 		o := testOptions(t, vfs.NewMem())
-		if o.Replica = u; tracing {
+		if tracing {
 			new(spanLog).install(&o)
 		}
 		e := openEngine(t, o)
-		u.lead(t)
 		a := newAccount(t, e)
 		stored := func() string {
 			s := sendTo(targetOf(t, "http://127.0.0.1:9/"), "x")
@@ -159,9 +157,7 @@ func TestTraceIsStoredOnlyWithTracingAndWhenAllNodesReadIt(t *testing.T) {
 			must.NoError(t, err)
 			return d.Traceparent
 		}
-		must.Equal(t, "the trace beside an older node", stored(), "")
-		u.done.Store(true)
-		must.Equal(t, "a trace is stored after the upgrade", strings.HasPrefix(stored(), callerTrace[:36]), tracing)
+		must.Equal(t, "a trace is stored", strings.HasPrefix(stored(), callerTrace[:36]), tracing)
 	}
 }
 

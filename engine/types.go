@@ -104,8 +104,8 @@ type Send struct {
 	Body           []byte // exact bytes to send; nil for GET
 	Policy         Policy
 	IdempotencyKey string // empty: none
-	// FormerIdempotencyKey is the key in the form that the previous release uses, or empty. A
-	// duplicate is found under either form.
+	// FormerIdempotencyKey is the key with its quotes, as release 0.1.0 has stored it, or empty.
+	// A duplicate is found under either form.
 	FormerIdempotencyKey string
 	// DeduplicateContent makes a send without an idempotency key a duplicate of one with the same
 	// target, method, headers and body. It has an effect only with QStash.Enabled.

@@ -93,9 +93,11 @@ func (l walLog) Start() error {
 // MayDispatch is true: there is no other node.
 func (l walLog) MayDispatch() bool { return true }
 
+func (l walLog) OldestProtocol() (protocol int, node string) { return Protocol, "" }
+
 func (l walLog) Release(low uint64) error { return l.TruncateFront(wal.Index(low)) }
 
-// Scrub implements scrubbableLog. The flush makes the engine call Release.
+// Scrub implements Log. The flush makes the engine call Release.
 func (l walLog) Scrub(ctx context.Context) error {
 	return l.Log.Scrub(ctx, func(wal.Index) error {
 		if _, err := l.machine.Settle(); err != nil {

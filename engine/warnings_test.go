@@ -218,7 +218,6 @@ func TestLaterTimeWithdrawsTheAdditionalAttempt(t *testing.T) {
 					c.check(err)
 					letPass(time.Second)
 				}
-				must.Equal(t, "the version of the commands", c.e.state().Protocol(), 8)
 				c.interrupt()
 				c.locked(func() { c.isDown = false })
 				c.limit(DestinationChange{Paused: new(false)})

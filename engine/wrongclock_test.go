@@ -522,28 +522,6 @@ func TestNewLeaderRepairsTheLeapOfTheOldLeader(t *testing.T) {
 	})
 }
 
-// A server that only handles sends can go back to the previous release, also after downtime.
-func TestRightClockWritesNoNewCommand(t *testing.T) {
-	t.Parallel()
-	bad := newPostbox(t, 500)
-	simulate(t, func(t *testing.T) {
-		s := &leapingShop{shop: &shop{t: t, opts: testOptions(t, vfs.NewMem())}}
-		s.opts.Now = s.clock.now
-		s.e = openEngine(t, s.opts)
-		s.a = newAccount(t, s.e)
-		for _, downtime := range []time.Duration{time.Minute, 30 * time.Minute, 3 * time.Hour} {
-			s.expect(s.send(bad.target, nil).ID, StatusRetrying)
-			s.check(s.e.Close())
-			letPass(downtime)
-			s.restart()
-			letPass(2 * time.Second)
-		}
-		if v := s.e.state().Protocol(); v != 0 {
-			t.Errorf("protocol %d is in effect", v)
-		}
-	})
-}
-
 func TestClockAheadKeepsSecretInItsGracePeriod(t *testing.T) {
 	t.Parallel()
 	good := newPostbox(t, 200)

@@ -21,6 +21,8 @@ func (*refusingMembers) Configured(uint64, raft.Configuration) {}
 func (*refusingMembers) Observe(string, Acknowledgement)       {}
 func (*refusingMembers) Greet(context.Context) error           { return nil }
 
+func (*refusingMembers) OldestProtocol() (int, string) { return engine.Protocol, "" }
+
 func (m *refusingMembers) Admit(string) error {
 	if m.refusing.Load() {
 		return errors.New("the test refuses this node")

@@ -150,10 +150,7 @@ func (s *ownSnapshot) Persist(sink raft.SnapshotSink) error {
 	if err != nil {
 		return errors.Join(err, sink.Cancel())
 	}
-	if m, ok := s.machine.(interface{ Needed(low uint64) uint64 }); ok { // for a shipped log
-		low = m.Needed(low)
-	}
-	s.n.store.Hold(low)
+	s.n.store.Hold(s.machine.Needed(low))
 	sink.(*snapshot.SnapshotSink).Own(applied)
 	err = sink.Close()
 	if err == nil {

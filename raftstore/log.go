@@ -12,10 +12,7 @@ import (
 // replicatedLog adapts a Node to engine.Log.
 type replicatedLog struct{ *Node }
 
-var (
-	_ engine.Log         = replicatedLog{}
-	_ engine.ProtocolLog = replicatedLog{}
-)
+var _ engine.Log = replicatedLog{}
 
 // Replay implements engine.Log.
 func (l replicatedLog) Replay(from uint64, fn func(engine.Committed) error) error {
@@ -110,12 +107,12 @@ func (l replicatedLog) CopyTo(dir string, from uint64) (uint64, error) {
 	return l.store.CopyTo(dir, from, l.CommittedIndex())
 }
 
-// OldestProtocol implements engine.ProtocolLog.
+// OldestProtocol implements engine.Log.
 func (l replicatedLog) OldestProtocol() (protocol int, node string) {
-	if m, ok := l.cfg.Members.(interface{ OldestProtocol() (int, string) }); ok {
-		return m.OldestProtocol()
+	if l.cfg.Members == nil {
+		return engine.Protocol, ""
 	}
-	return engine.Protocol, ""
+	return l.cfg.Members.OldestProtocol()
 }
 
 // MaxCommandBytes implements engine.Log.

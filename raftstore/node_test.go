@@ -44,6 +44,10 @@ func (fakeEgress) CheckKnown(string, uint16) (bool, error)             { return 
 func (fakeEgress) CheckHost(context.Context, string, uint16) error     { return nil }
 func (fakeEgress) LookupTXT(context.Context, string) ([]string, error) { return nil, nil }
 
+func (fakeEgress) CheckRequest(context.Context, *transport.Request, time.Duration) *transport.BlockedError {
+	return nil
+}
+
 func (e fakeEgress) Do(r *transport.Request, res *transport.Result) {
 	*res = transport.Result{Started: time.Now(), Outcome: transport.Delivered, Status: e.respond(r)}
 	if res.Status != http.StatusOK {

@@ -309,6 +309,12 @@ func (l offlineLog) AppendLater(uint64, []byte, any) error { return engine.ErrNo
 // MayDispatch implements engine.Log.
 func (l offlineLog) MayDispatch() bool { return false }
 
+// OldestProtocol implements engine.Log.
+func (l offlineLog) OldestProtocol() (protocol int, node string) { return 0, "" }
+
+// Scrub implements engine.Log.
+func (l offlineLog) Scrub(context.Context) error { return engine.ErrNotLeader }
+
 // Release implements engine.Log. The log is emptied as a whole, see Rebase.
 func (l offlineLog) Release(uint64) error { return nil }
 

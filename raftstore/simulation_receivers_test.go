@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/transport"
 	outbound "github.com/harepost/harepost/transport"
 )
 
@@ -76,6 +77,10 @@ type simEgress struct{ process *process }
 func (simEgress) CheckKnown(string, uint16) (bool, error)             { return true, nil }
 func (simEgress) CheckHost(context.Context, string, uint16) error     { return nil }
 func (simEgress) LookupTXT(context.Context, string) ([]string, error) { return nil, nil }
+
+func (simEgress) CheckRequest(context.Context, *transport.Request, time.Duration) *transport.BlockedError {
+	return nil
+}
 
 func (e simEgress) Do(r *outbound.Request, res *outbound.Result) {
 	l, w := e.process, e.process.w

@@ -184,7 +184,7 @@ type nodeConsensus struct {
 	n *Node
 }
 
-// TransferFailed reports whether a transfer to the node has already failed in this term.
+// TransferFailed implements Consensus.
 func (h nodeConsensus) TransferFailed(id raft.ServerID) bool {
 	return h.n.failedTransfers.has(h.n.leaderTerm.Load(), id)
 }

@@ -32,7 +32,7 @@ func reencode(b []byte) ([]byte, error) {
 		return AppendMessage(nil, &m), err
 	case KindResend:
 		c, err := ReadResend(&r)
-		return AppendResend(nil, &c), err
+		return appendResend(nil, &c), err
 	case KindAttempt, KindMessageAttempt:
 		read := ReadAttempt
 		if kind == KindMessageAttempt {
@@ -174,7 +174,7 @@ func samples() map[Kind][]byte {
 		KindRedeliver: AppendRedeliver(nil, &Redeliver{
 			Records: [][]byte{{4}, {5}}, Skipped: 3, ByCustomer: true, Step: Control{Kind: job.Replay, Account: 5, At: 7, Job: 8, After: rec.ID, Last: true},
 		}),
-		KindResend: AppendResend(nil, &Resend{Account: 5, At: 7, Records: [][]byte{{4}, {5}}}),
+		KindResend: appendResend(nil, &Resend{Account: 5, At: 7, Records: [][]byte{{4}, {5}}}),
 		KindAttempt: AppendAttempt(nil, &Attempt{
 			Account: 5, ID: rec.ID, Number: 2, Status: delivery.Retrying, UpdatedAt: 7, NextDue: 8,
 		}, &attempt),
@@ -361,3 +361,6 @@ func FuzzRow(f *testing.F) {
 		}
 	})
 }
+
+// appendResend encodes the command as release 0.2.0 did.
+func appendResend(dst []byte, c *Resend) []byte { return encode(dst, KindResend, c, resendFields) }

@@ -205,9 +205,6 @@ func resendFields(c *codec.Coder, v *Resend) {
 	resentRecords(c, &v.Records)
 }
 
-// AppendResend appends the command.
-func AppendResend(dst []byte, c *Resend) []byte { return encode(dst, KindResend, c, resendFields) }
-
 // ReadResend decodes the payload. Records alias it.
 func ReadResend(r *wire.Reader) (Resend, error) { return decode(r, resendFields) }
 

@@ -137,10 +137,7 @@ type Setting struct {
 	Quota       Quota
 	Used        Usage // of Quota; it may lag in periods of one second
 	PinnedQuota bool
-
-	// Expendable lets a leader of release 0.5.0 or older drop the setting of an idle flow to make space.
-	// Later releases do that with every setting that a send has made.
-	Expendable bool
+	Expendable  bool // stored by releases up to 0.10.0; it has no effect
 }
 
 // IsNothing reports whether the setting is empty and need not be stored.

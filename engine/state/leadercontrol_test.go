@@ -8,6 +8,7 @@ import (
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/internal/stored/codec"
 	"github.com/harepost/harepost/engine/internal/stored/protocol"
 	"github.com/harepost/harepost/engine/job"
 	"github.com/harepost/harepost/engine/state/internal/keys"
@@ -117,7 +118,7 @@ func (l *leader) resendAsNewDeliveries(a account.ID) {
 	for _, rec := range l.recentMessageDeliveries(a) {
 		if l.hasPayload(a, rec.Message.ID) {
 			rec.ID, rec.Message.Manual = l.newID(), true
-			l.propose(command.AppendResend(nil, &command.Resend{Account: a, At: l.now, Records: [][]byte{l.addDelivery(rec)}}))
+			l.propose(encodeOldResend(a, l.now, l.addDelivery(rec)))
 		}
 	}
 }
@@ -149,4 +150,16 @@ func (l *leader) expunge(a account.ID) {
 		c.Attempt = delivery.ID(key[len(key)-len(c.Attempt):])
 	}
 	l.propose(command.AppendExpunge(nil, &c))
+}
+
+// encodeOldResend returns a command.Resend of one record, which the product only reads.
+func encodeOldResend(a account.ID, at int64, record []byte) []byte {
+	const version = 1
+	return codec.Append([]byte{version, byte(command.KindResend)}, &record, func(c *codec.Coder, record *[]byte) {
+		count := 1
+		codec.ID(c, &a)
+		c.Int64(&at)
+		c.Count(&count, 1)
+		c.SharedBytes(record)
+	})
 }

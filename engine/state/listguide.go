@@ -4,7 +4,6 @@ import (
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/fanout"
-	"github.com/harepost/harepost/engine/internal/stored/protocol"
 )
 
 // The guide reads guideBatch ids at a time, which counts as guideCost rows.
@@ -29,10 +28,9 @@ type appGuide struct {
 	horizon delivery.ID   // rows below it can outlive their index entries
 }
 
-// guideFor returns nil if no index helps with a filter. Before protocol.Release0_3, a resend is a
-// delivery with an id of its own.
+// guideFor returns nil if no index helps with a filter.
 func (s *State) guideFor(a account.ID, f *delivery.Filter) *appGuide {
-	if a == account.All || fanout.ID(f.App).IsZero() || s.Protocol() < protocol.Release0_3 {
+	if a == account.All || fanout.ID(f.App).IsZero() {
 		return nil
 	}
 	return &appGuide{history: s.History(), account: a, app: f.App, eventType: f.EventType}

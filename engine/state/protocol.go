@@ -13,8 +13,8 @@ var ErrNewer = protocol.ErrNewer
 // Protocol returns the version of the commands in effect, or 0 if that is below protocol.Release0_3.
 func (s *State) Protocol() int { return int(s.protocol.Load()) }
 
-// mirrors reports whether protocol.Release0_3 is in effect. Until then, the applier must write exactly
-// what release 0.2.0 writes, because other nodes may run that release.
+// mirrors reports whether protocol.Release0_3 is in effect. Until then, the log is one of release
+// 0.2.0, and the applier writes the rows that upgradeHistory expects.
 func (ap *applier) mirrors() bool { return ap.stamp.Version >= protocol.Release0_3 }
 
 // useProtocol puts a version into effect. The command has a batch of its own.

@@ -173,10 +173,10 @@ func (s *State) Finished() (*Finished, error) {
 	return s.finished(s.dir.Accounts(), false)
 }
 
-// FinishedOf is like Finished for one account. withHistory includes its messages without pending
+// FinishedOf is like Finished for one account. It also includes its messages without pending
 // deliveries.
-func (s *State) FinishedOf(a account.ID, withHistory bool) (*Finished, error) {
-	return s.finished([]account.ID{a}, withHistory)
+func (s *State) FinishedOf(a account.ID) (*Finished, error) {
+	return s.finished([]account.ID{a}, true)
 }
 
 // DiskBytesOf estimates the disk size of an account's deliveries, messages and records.

@@ -79,7 +79,7 @@ var (
 	LeadershipTransferred  = declare("node.leadership_transferred", never)
 	NodeAdded              = declare("node.added", never)
 	NodeRemoved            = declare("node.removed", never)
-	TrailStarted           = declare("audit.started", never)
+	TrailStarted           = declare("audit.started", never) // only in stored entries
 )
 
 // Actions lists all actions, in the order of their declaration.

@@ -4,8 +4,6 @@ import "context"
 
 // A Trail is the audit trail of an engine. Package engine/internal/views/trail documents its methods.
 type Trail interface {
-	IsRecording() bool
-	Start(ctx context.Context) error
 	List(f Filter, before ID, limit int) (entries []Entry, next ID, err error)
 	Note(ctx context.Context, e *Entry)
 	SetRelay(r Relay)

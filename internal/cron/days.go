@@ -30,7 +30,6 @@ func (p *parser) parseMonthDays(text string) (d monthDays) {
 			d.dates |= p.parse(&dayField, item)
 			continue
 		}
-		p.extended = true
 		date, isDate := number(day)
 		before, isBefore := number(strings.TrimPrefix(offset, "-"))
 		switch isLast = isLast && (offset == "" || offset[0] == '-' && isBefore && before <= 30); {
@@ -70,7 +69,6 @@ func (p *parser) parseWeekdays(text string, isSundayOne bool) (w weekdays) {
 			w.every |= p.parse(f, item) >> f.min
 			continue
 		}
-		p.extended = true
 		n, _ := number(which)
 		if day == "" || which != "L" && (n < 1 || n > 5) {
 			p.fail(f, "%q must be like FRI#1 to FRI#5 for a month's first to fifth Friday, or FRIL for its last", item)

@@ -11,9 +11,8 @@
 // # Other dialects
 //
 // [Parse] also reads the syntax of Quartz, Spring and EventBridge, and expressions whose characters
-// were changed by a document's formatting. Release 0.3.0 refuses all of these forms, and
-// [Expression.IsExtended] reports whether an expression uses any. An expression that release 0.3.0
-// accepts has the same times in this release. If dialects interpret an expression differently,
+// were changed by a document's formatting. A stored expression keeps the times that it
+// had in the release that accepted it. If dialects interpret an expression differently,
 // [Expression.Warnings] explains the difference.
 //
 // # Changes of the local time

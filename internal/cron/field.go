@@ -50,8 +50,7 @@ func abbreviate(name string) string { return strings.ToUpper(name[:3]) }
 
 // A parser reads fields. After an error its results are meaningless.
 type parser struct {
-	err      error // the first
-	extended bool  // see Expression.IsExtended
+	err error // the first
 }
 
 func (p *parser) fail(f *field, format string, args ...any) {
@@ -96,7 +95,6 @@ func (p *parser) parseRange(f *field, text string, hasStep bool) (first, last in
 	}
 	if last = p.parseValue(f, to); last < first {
 		last += f.cycle
-		p.extended = p.extended || last > f.max // FRI-SUN is not
 	}
 	return first, last
 }
@@ -109,7 +107,6 @@ func (p *parser) parseValue(f *field, text string) int {
 	upper := strings.ToUpper(text)
 	for i, name := range f.names {
 		if n := len(upper); n >= 3 && n <= len(name) && strings.EqualFold(name[:n], upper) {
-			p.extended = p.extended || n > 3
 			return f.min + i
 		}
 	}

@@ -38,29 +38,28 @@ func plainWords(text string) []string {
 
 // A source is the text of an expression, as its zone and its other words.
 type source struct {
-	words    []string
-	zone     string
-	hasZone  bool
-	isTidied bool // it has more than white space and an exact prefix around its fields
+	words   []string
+	zone    string
+	hasZone bool
 }
 
 // split tidies a text, and takes the zone from its prefix or, as in Ruby's schedulers, from its end.
 func split(text string) source {
 	given := strings.Join(strings.Fields(text), " ")
 	tidy := spacing.Replace(strings.Join(plainWords(given), " "))
-	s := source{words: strings.Fields(tidy), isTidied: tidy != given}
+	s := source{words: strings.Fields(tidy)}
 	if len(s.words) == 0 {
 		return s
 	}
 	variable, name, isSet := strings.Cut(s.words[0], "=")
 	n := len(s.words) - 1
 	if upper := strings.ToUpper(variable); isSet && (upper == "CRON_TZ" || upper == "TZ") {
-		return source{s.words[1:], name, true, s.isTidied || upper != variable}
+		return source{s.words[1:], name, true}
 	}
 	last := s.words[n]
 	isBeyondTheFields := n >= 5 || n == 1 && tidy[0] == '@'
 	if isBeyondTheFields && !isLastField(last) && isZoneLike(last) {
-		return source{s.words[:n], last, true, true}
+		return source{s.words[:n], last, true}
 	}
 	return s
 }

@@ -17,7 +17,6 @@ type Expression struct {
 
 	eitherDay bool // a day needs to match only one of days and weekdays
 	fixed     bool // see the package comment
-	extended  bool // see IsExtended
 	zone      *time.Location
 	text      string
 	layout    layout
@@ -42,23 +41,23 @@ func Parse(text, zone string) (*Expression, error) {
 		return refuse("it is longer than %d bytes", MaxBytes)
 	}
 	e, s := &Expression{text: text}, split(text)
-	location, isExact := findZone(zone)
+	location := findZone(zone)
 	if location == nil {
 		return nil, &Error{InZone: true, Value: zone, Reason: zoneAdvice(zone)}
 	}
 	if s.hasZone {
-		named, isExactToo := findZone(s.zone)
+		named := findZone(s.zone)
 		switch {
 		case named == nil:
 			return refuse("the time zone %q is unknown: %s", s.zone, zoneAdvice(s.zone))
 		case s.zone == "" || cleanZone(zone) != "" && named.String() != location.String():
 			return refuse("it names the time zone %q: remove that, or make it %q", s.zone, "CRON_TZ="+cmp.Or(cleanZone(zone), "UTC"))
 		}
-		location, isExact = named, isExact && isExactToo
+		location = named
 	}
 	var err error
 	if e.layout, err = arrange(s.words); err == nil {
-		e.zone, e.extended = location, !isExact || s.isTidied || e.layout.hasSeconds || e.layout.hasYear || e.layout.isWrapped
+		e.zone = location
 		err = e.parseFields()
 	}
 	if err != nil {
@@ -80,7 +79,6 @@ func (e *Expression) parseFields() error {
 	}
 	isOpen := func(word string) bool { return word[0] == '*' || word == "?" }
 	e.fixed, e.eitherDay = !isOpen(l.minute) && !isOpen(l.hour), !isOpen(l.day) && !isOpen(l.weekday)
-	e.extended = e.extended || p.extended
 	return e.checkDates()
 }
 
@@ -119,9 +117,6 @@ func WithZone(text, zone string) string {
 
 // Zone returns the expression's time zone.
 func (e *Expression) Zone() *time.Location { return e.zone }
-
-// IsExtended reports whether release 0.3.0 refuses the expression or the spelling of its zone.
-func (e *Expression) IsExtended() bool { return e.extended }
 
 // NoTimesError returns the error for an expression whose Next is zero.
 func (e *Expression) NoTimesError() error {

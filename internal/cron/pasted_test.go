@@ -147,7 +147,7 @@ func digest(e *Expression) string {
 	return fmt.Sprintf("%s/%08x", times[0].Format(time.RFC3339), sum.Sum32())
 }
 
-// A node of 0.3.0 may become the leader, so IsExtended must be true for exactly what it refuses.
+// That release may have stored these expressions.
 func TestExpressionsOfRelease030KeepTheirTimes(t *testing.T) {
 	data, err := os.ReadFile("testdata/release-0.3.0.txt")
 	if err != nil {
@@ -162,7 +162,7 @@ func TestExpressionsOfRelease030KeepTheirTimes(t *testing.T) {
 			t.Fatalf("%s: %v", line, err)
 		}
 		got := "refused"
-		if e, err := Parse(text, zone); err == nil && !e.IsExtended() {
+		if e, err := Parse(text, zone); err == nil {
 			got = digest(e)
 		}
 		if got != want {

@@ -29,30 +29,29 @@ func cleanZone(name string) string {
 	return strings.Join(plainWords(name), "_")
 }
 
-// findZone returns the zone with a name in any case, or with an offset, or nil. isExact reports
-// whether the database spells it so.
-func findZone(given string) (zone *time.Location, isExact bool) {
+// findZone returns the zone with a name in any case, or with an offset, or nil.
+func findZone(given string) *time.Location {
 	name, rules := cleanZone(given), timezone.Current()
 	if m := offsetName.FindStringSubmatch(name); m != nil {
 		hours, _ := strconv.Atoi(m[1] + m[2])
 		minutes, _ := strconv.Atoi(m[1] + "0" + m[3])
 		if seconds := 3600*hours + 60*minutes; seconds != 0 {
-			return time.FixedZone(offsetText(seconds), seconds), false
+			return time.FixedZone(offsetText(seconds), seconds)
 		} else if name != "GMT+0" && name != "GMT-0" {
-			return time.UTC, false
+			return time.UTC
 		}
 	}
 	zone, known := rules.Load(name)
 	if known {
-		return zone, name == "" && strings.TrimSpace(given) == "" || zone.String() == strings.TrimSpace(given)
+		return zone
 	}
 	if strings.EqualFold(name, "Z") {
-		return time.UTC, false
+		return time.UTC
 	}
 	if listed := timezone.Spell(name); strings.EqualFold(listed, name) {
 		zone, _ = rules.Load(listed)
 	}
-	return zone, false
+	return zone
 }
 
 // offsetText returns an offset in the form UTC+02:00.
@@ -70,8 +69,7 @@ func suggestZone(name string) string {
 
 // isZoneLike reports whether a word is a zone, or was meant as one.
 func isZoneLike(word string) bool {
-	zone, _ := findZone(word)
-	return zone != nil || suggestZone(word) != ""
+	return findZone(word) != nil || suggestZone(word) != ""
 }
 
 // zoneAdvice returns what to write instead of an unknown name.

@@ -109,7 +109,7 @@ func TestTryDecidesRightlyOrNotAtAll(t *testing.T) {
 	undecided := 0
 	for range rounds {
 		for f, want := range filters {
-			passes, decided := Try(f, e, 1)
+			passes, decided := Try(f, e)
 			if passes != (want && decided) {
 				t.Fatalf("%s passes: %t, and is decided: %t", f, passes, decided)
 			} else if !decided {
@@ -120,7 +120,7 @@ func TestTryDecidesRightlyOrNotAtAll(t *testing.T) {
 	if limit := baseSteps + stepsPerByte*len(e.Data) + rounds*len(filters)*minSteps; undecided < 350 || undecided > 390 || e.steps > limit {
 		t.Errorf("%d filters are undecided after %d steps; the limit is %d", undecided, e.steps, limit)
 	}
-	if passes, _ := Try(mustParse(t, `{"topic":"a"}`), e, 1); !passes {
+	if passes, _ := Try(mustParse(t, `{"topic":"a"}`), e); !passes {
 		t.Error("a cheap filter is not decided once the steps are used up")
 	}
 	for f, want := range filters {
@@ -132,7 +132,7 @@ func TestTryDecidesRightlyOrNotAtAll(t *testing.T) {
 
 func TestNestedArraysAreReadOnce(t *testing.T) {
 	e := &Event{Data: []byte(strings.Repeat("[", 5000) + strings.Repeat("0,", 5000) + `[1,2]` + strings.Repeat("]", 5000))}
-	if passes, _ := Try(mustParse(t, `{"data":2}`), e, 1); !passes {
+	if passes, _ := Try(mustParse(t, `{"data":2}`), e); !passes {
 		t.Errorf("it does not pass within %d steps", e.steps)
 	}
 }

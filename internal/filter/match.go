@@ -20,10 +20,10 @@ const (
 	bytesPerStep = 16
 )
 
-// Try is Match with bounded work: all filters of an event together get so many shares of steps. If
+// Try is Match with bounded work: all filters of an event together get a limited number of steps. If
 // those do not suffice, the event neither passes nor is decided.
-func Try(f *Filter, e *Event, shares int) (passes, decided bool) {
-	steps := max(shares*(baseSteps+stepsPerByte*len(e.Data))-e.steps, minSteps)
+func Try(f *Filter, e *Event) (passes, decided bool) {
+	steps := max(baseSteps+stepsPerByte*len(e.Data)-e.steps, minSteps)
 	m := matcher{event: e, stepsLeft: steps}
 	passes = m.run(f)
 	e.steps += steps - max(m.stepsLeft, 0)

@@ -41,7 +41,7 @@ type Lineage struct {
 func NewID() string { return fmt.Sprintf("%016x", rand.Uint64()) }
 
 // FileName is the file in the state's directory in which a restore leaves its Lineage as JSON. The
-// first leader moves it into the state. Until then, earlier releases can still open the data.
+// first leader moves it into the state.
 const FileName = "RESTORED"
 
 // WantsLatest is the Detail of a restore that was meant to have all data of its original. It is no

@@ -12,11 +12,18 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/internal/randtest"
+	"github.com/harepost/harepost/test/harnesstest"
 )
 
 func TestBacklogThatFillsTheDiskDrains(t *testing.T) {
 	t.Parallel()
 	fullDiskCase{diskMiB: 64, bodyBytes: 4 << 10, targets: 1, ending: endDelivered, restart: true}.run(t)
+}
+
+// The first start after an upgrade writes to the log, to put its protocol version into effect.
+func TestBacklogThatFillsTheDiskDrainsAfterAnUpgrade(t *testing.T) {
+	t.Parallel()
+	fullDiskCase{diskMiB: 64, bodyBytes: 4 << 10, targets: 1, ending: endDelivered, restart: true, filledBy: harnesstest.LastReleased(t)}.run(t)
 }
 
 // `make full-disk` runs this with more disks.
@@ -51,7 +58,8 @@ const (
 type fullDiskCase struct {
 	diskMiB, bodyBytes, targets int
 	ending                      backlogEnding
-	restart                     bool // while the disk is full
+	restart                     bool   // while the disk is full
+	filledBy                    string // the program before the restart; empty: this one
 }
 
 func (c fullDiskCase) run(t *testing.T) {
@@ -61,7 +69,12 @@ func (c fullDiskCase) run(t *testing.T) {
 	for i := range urls {
 		urls[i] = startReceiver(t, target.handle).URL()
 	}
-	s := newSmallDisk(t, c.diskMiB).newServer("--breaker-failures", "10") // the default: no delivery runs out of attempts
+	disk := newSmallDisk(t, c.diskMiB)
+	s := disk.newServer("--breaker-failures", "10") // the default: no delivery runs out of attempts
+	current := s.Program
+	if c.filledBy != "" {
+		s.Program = disk.command(c.filledBy)
+	}
 	s.start()
 	key := s.devKey()
 	ids := c.fill(t, s, key, urls)
@@ -72,6 +85,7 @@ func (c fullDiskCase) run(t *testing.T) {
 	}
 	if c.restart {
 		s.stop()
+		s.Program = current
 		s.start()
 	}
 	startJob := func(method, path, body string) {

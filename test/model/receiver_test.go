@@ -96,3 +96,7 @@ func (n *network) exchange(req *transport.Request) int {
 func (*network) CheckKnown(string, uint16) (bool, error)             { return true, nil }
 func (*network) CheckHost(context.Context, string, uint16) error     { return nil }
 func (*network) LookupTXT(context.Context, string) ([]string, error) { return nil, nil }
+
+func (*network) CheckRequest(context.Context, *transport.Request, time.Duration) *transport.BlockedError {
+	return nil
+}

@@ -24,7 +24,7 @@ func (h *Handlers) sendRoutes() []web.Route {
 			Description: "Responds as soon as the send is on disk, without waiting for an attempt. A send that is repeated with its idempotency key within " +
 				"24 h is not queued again.",
 			Params: []string{"IdempotencyHeader"}, In: "Send", Out: web.Out(202, "Receipt", "Accepted: the send is durable. It is not delivered yet."),
-			Responses: []string{"Forbidden", "UpgradeNodes", "RateLimited", "StorageFull"},
+			Responses: []string{"Forbidden", "RateLimited", "StorageFull"},
 		}},
 		{Method: "POST", Path: batchPath, Access: Account, Scope: web.Send, Handle: h.sendBatch, Flags: web.Bulk, Around: web.ReserveForwardedBatch, Doc: web.Doc{
 			ID: "sendBatch", Tag: "Deliveries", Summary: "Queue many requests for delivery",
@@ -41,7 +41,7 @@ func (h *Handlers) sendRoutes() []web.Route {
 		{Method: "PATCH", Path: "/v1/default-policy", Access: Account, Scope: web.Full, Handle: h.changeDefaultPolicy, Doc: web.Doc{
 			ID: "changeDefaultPolicy", Tag: "Deliveries", Summary: "Change the default policy",
 			Description: "Omitted and null fields keep their values. Deliveries keep the policy with which they were accepted.",
-			In:          "Policy", Out: web.Out(200, "DefaultPolicy", "The changed policy"), Responses: []string{"UpgradeNodes"},
+			In:          "Policy", Out: web.Out(200, "DefaultPolicy", "The changed policy"),
 		}},
 		{Method: "DELETE", Path: "/v1/default-policy", Access: Account, Scope: web.Full, Handle: h.deleteDefaultPolicy, Doc: web.Doc{
 			ID: "deleteDefaultPolicy", Tag: "Deliveries", Summary: "Delete the default policy",
@@ -82,14 +82,14 @@ func (h *Handlers) deliveryRoutes() []web.Route {
 				"skips the deliveries that the change does not fit. The scopes are the same as for one delivery.",
 			In:        "BulkChange",
 			Out:       web.Out(200, "DryRun", "With dry_run: how many deliveries match, and how many would be skipped.").Or(202, "Job", "The job has started. It resumes after a restart."),
-			Responses: []string{"Forbidden", "UpgradeNodes", "TooManyJobs", "StorageFull"},
+			Responses: []string{"Forbidden", "TooManyJobs", "StorageFull"},
 		}},
 		{Method: "POST", Path: "/v1/deliveries/cancel", Access: Account, Scope: web.Full, Handle: h.CancelDeliveries, Flags: web.DryRun, Doc: web.Doc{
 			ID: "cancelDeliveries", Tag: "Dead letters and control", Summary: "Cancel pending deliveries by filter",
 			Description: "Starts a job that cancels every queued or retrying delivery that matches the filter.",
 			In:          "Bulk",
 			Out:         web.Out(200, "DryRun", "With dry_run: the number of matching deliveries.").Or(202, "Job", "The job has started. It resumes after a restart."),
-			Responses:   []string{"UpgradeNodes", "TooManyJobs"},
+			Responses:   []string{"TooManyJobs"},
 		}},
 		{Method: "POST", Path: "/v1/deliveries/{id}/cancel", Access: Account, Scope: web.Full, Handle: h.CancelDelivery, Doc: web.Doc{
 			ID: "cancelDelivery", Tag: "Dead letters and control", Summary: "Cancel a pending delivery",
@@ -120,14 +120,14 @@ func (h *Handlers) deadLetterRoutes() []web.Route {
 				"does a request body.",
 			Params:    withFilters("DeadStatus", "PurgeAll", "PurgeDryRun", "PurgeRate"),
 			Out:       web.Out(200, "DryRun", "With dry_run: the number of matching deliveries.").Or(202, "Job", "The job has started. It resumes after a restart."),
-			Responses: []string{"UpgradeNodes", "TooManyJobs"},
+			Responses: []string{"TooManyJobs"},
 		}},
 		{Method: "POST", Path: "/v1/dead-letters/replay", Access: Account, Scope: web.Support, Handle: h.ReplayDeadLetters, Flags: web.DryRun, Doc: web.Doc{
 			ID: "replayDeadLetters", Tag: "Dead letters and control", Summary: "Replay dead letters by filter",
 			Description: "Starts a job that requeues every matching dead letter, as POST /v1/deliveries/{id}/replay does for a single delivery.",
 			In:          "Bulk",
 			Out:         web.Out(200, "DryRun", "With dry_run: the number of matching deliveries.").Or(202, "Job", "The job has started. It resumes after a restart."),
-			Responses:   []string{"Suspended", "UpgradeNodes", "TooManyJobs", "StorageFull"},
+			Responses:   []string{"Suspended", "TooManyJobs", "StorageFull"},
 		}},
 		{Method: "GET", Path: "/v1/failures", Access: Account, Scope: web.Read, Handle: h.ListFailures, Flags: AcrossAccounts, Doc: web.Doc{
 			ID: "listFailures", Tag: "Dead letters and control", Summary: "Group failures by destination and cause",
@@ -185,7 +185,7 @@ func (h *Handlers) scheduleRoutes() []web.Route {
 			ID: "createSchedule", Tag: "Schedules", Summary: "Create a schedule",
 			Description: "The schedule gets a random id. To choose the id, or to repeat the request safely, use PUT.",
 			In:          "ScheduleRequest", Out: web.Out(201, "Schedule", "The schedule was created."),
-			Responses: []string{"Forbidden", "UpgradeNodes", "StorageFull"},
+			Responses: []string{"Forbidden", "StorageFull"},
 		}},
 		{Method: "GET", Path: schedulePath, Access: Account, Scope: web.Read, Handle: h.getSchedule, Doc: web.Doc{
 			ID: "getSchedule", Tag: "Schedules", Summary: "Get a schedule",
@@ -196,7 +196,7 @@ func (h *Handlers) scheduleRoutes() []web.Route {
 			ID: "putSchedule", Tag: "Schedules", Summary: "Create or replace a schedule",
 			Description: "A replaced schedule keeps its runs, and stays paused unless the request has `paused`.",
 			In:          "ScheduleRequest", Out: web.Out(200, "Schedule", "The schedule was replaced.").Or(201, "Schedule", "The schedule was created."),
-			Responses: []string{"Forbidden", "UpgradeNodes", "StorageFull"},
+			Responses: []string{"Forbidden", "StorageFull"},
 		}},
 		{Method: "PATCH", Path: schedulePath, Access: Account, Scope: web.Full, Handle: h.changeSchedule, Doc: web.Doc{
 			ID: "changeSchedule", Tag: "Schedules", Summary: "Change a schedule",
@@ -287,7 +287,6 @@ func (h *Handlers) destinationRoutes() []web.Route {
 			Description: "Sets limits on all destinations that the path matches. A limit survives restarts, and sends cannot override it until you set it " +
 				"to null. If no destination matches yet, the scheme defaults to https, or to http for port 80.",
 			Params: []string{"DestinationPath"}, In: "DestinationChange", Out: web.Out(200, "DestinationPage", "The updated destinations"),
-			Responses: []string{"UpgradeNodes"},
 		}},
 		{Method: "POST", Path: "/v1/destinations/{host}/pause", Access: Owner, Scope: web.Full, Handle: h.PauseDestination, Doc: web.Doc{
 			ID: "pauseDestination", Tag: "Destinations", Summary: "Pause a destination",
@@ -313,7 +312,7 @@ func (h *Handlers) queueRoutes() []web.Route {
 			ID: "createQueue", Tag: "Queues", Summary: "Create a queue",
 			Description: "A send creates its queue by itself, so this is needed only to choose the settings beforehand.",
 			In:          "NewQueue", Out: web.Out(200, "Queue", "The queue existed, and has the given settings.").Or(201, "Queue", "The new queue"),
-			Responses: []string{"UpgradeNodes", "StorageFull"},
+			Responses: []string{"StorageFull"},
 		}},
 		{Method: "GET", Path: "/v1/queues/{name}", Access: Account, Scope: web.Read, Handle: h.getQueue, Doc: web.Doc{
 			ID: "getQueue", Tag: "Queues", Summary: "Get a queue",
@@ -356,7 +355,6 @@ func (h *Handlers) keyAndSecretRoutes() []web.Route {
 			Description: "The key appears only in this response. No request body is required. It inherits the expiry and the limit on payload access of the key " +
 				"that creates it, and cannot exceed them.",
 			OptionalIn: "KeyRequest", Out: web.Out(201, "NewKey", "The key, which is shown only once"), NoStore: true,
-			Responses: []string{"UpgradeNodes"},
 		}},
 		{Method: "DELETE", Path: "/v1/keys/{id}", Access: Account, Scope: web.Full, Handle: h.DeleteKey, Doc: web.Doc{
 			ID: "deleteKey", Tag: "Keys and secrets", Summary: "Revoke an API key",
@@ -388,7 +386,7 @@ func (h *Handlers) keyAndSecretRoutes() []web.Route {
 		{Method: "PUT", Path: "/v1/signature-format", Access: Account, Scope: web.Full, Handle: h.putSignatureFormat, Doc: web.Doc{
 			ID: "putSignatureFormat", Tag: "Keys and secrets", Summary: "Set the account's own signature format",
 			Description: "The next attempts of messages and of signed sends carry it.",
-			In:          "SignatureFormatRequest", Out: web.Out(200, "SignatureFormat", "The format"), Responses: []string{"UpgradeNodes", "StorageFull"},
+			In:          "SignatureFormatRequest", Out: web.Out(200, "SignatureFormat", "The format"), Responses: []string{"StorageFull"},
 		}},
 		{Method: "DELETE", Path: "/v1/signature-format", Access: Account, Scope: web.Full, Handle: h.deleteSignatureFormat, Doc: web.Doc{
 			ID: "deleteSignatureFormat", Tag: "Keys and secrets", Summary: "Remove the account's own signature format",
@@ -415,7 +413,7 @@ func (h *Handlers) credentialRoutes() []web.Route {
 			Description: "Replaces all of it, so that adding an origin needs its secrets. The next attempts of pending sends use it.",
 			In:          "CredentialRequest",
 			Out:         web.Out(200, "Credential", "The credential was replaced.").Or(201, "Credential", "The credential was created."),
-			Responses:   []string{"Forbidden", "UpgradeNodes", "StorageFull"},
+			Responses:   []string{"Forbidden", "StorageFull"},
 		}},
 		{Method: "DELETE", Path: credentialPath, Access: Account, Scope: web.Full, Handle: h.deleteCredential, Doc: web.Doc{
 			ID: "deleteCredential", Tag: "Credentials", Summary: "Delete a credential",
@@ -465,11 +463,6 @@ func (h *Handlers) overviewRoutes() []web.Route {
 			Params: []string{"AuditAction", "AuditActor", "AuditObject", "Since", "Until", "Limit", "AuditCursor"},
 			Out:    web.Out(200, "AuditPage", "A page of results"),
 		}},
-		{Method: "POST", Path: "/v1/audit/start", Access: Admin, Scope: web.Full, Handle: h.startAudit, Doc: web.Doc{
-			ID: "startAudit", Tag: "Operators", Summary: "Start the audit trail after an upgrade",
-			Description: "Needed only on a server that was upgraded from release 0.2.0, which cannot read the data afterwards. It does nothing if the trail has started.",
-			OptionalIn:  "Nothing", Out: web.Out(204, "", "The trail is recording."), Responses: []string{"UpgradeNodes"},
-		}},
 	}
 }
 
@@ -484,7 +477,7 @@ func (h *Handlers) accountRoutes() []web.Route {
 			ID: "createAccount", Tag: "Accounts", Summary: "Create an account",
 			Description: "Requires the admin token, unless the server was started with open sign-up. The API key appears only in this response.",
 			In:          "AccountName", Out: web.Out(201, "NewAccount", "The account and its API key, which is shown only once"), NoStore: true,
-			Responses: []string{"SignupClosed", "UpgradeNodes"},
+			Responses: []string{"SignupClosed"},
 		}},
 		{Method: "GET", Path: "/v1/accounts/{id}", Access: Admin, Scope: web.Read, Handle: h.GetAccount, Doc: web.Doc{
 			ID: "getAccount", Tag: "Accounts", Summary: "Get an account",
@@ -494,7 +487,7 @@ func (h *Handlers) accountRoutes() []web.Route {
 		{Method: "PATCH", Path: "/v1/accounts/{id}", Access: Admin, Scope: web.Full, Handle: h.ChangeAccount, Doc: web.Doc{
 			ID: "changeAccount", Tag: "Accounts", Summary: "Rename, limit, suspend or trust an account",
 			Description: "Omitted fields are unchanged. A suspension takes effect with the next request.",
-			In:          "AccountChange", Out: web.Out(200, "Account", "The updated account"), Responses: []string{"UpgradeNodes"},
+			In:          "AccountChange", Out: web.Out(200, "Account", "The updated account"),
 		}},
 		{Method: "DELETE", Path: "/v1/accounts/{id}", Access: Admin, Scope: web.Full, Handle: h.DeleteAccount, Flags: web.Bulk, Doc: web.Doc{
 			ID: "deleteAccount", Tag: "Accounts", Summary: "Delete an account with its data",
@@ -542,7 +535,6 @@ func (h *Handlers) operatorTokenRoutes() []web.Route {
 			Description: "It replaces the admin token on the routes of its scope, and appears only in this response. A change of the admin token revokes " +
 				"it. The first one creates the operator's account.",
 			In: "OperatorTokenRequest", Out: web.Out(201, "NewOperatorToken", "The token, which is shown only once"), NoStore: true,
-			Responses: []string{"UpgradeNodes"},
 		}},
 		{Method: "DELETE", Path: "/v1/operator-tokens/{id}", Access: Admin, Scope: web.Full, Handle: h.DeleteOperatorToken, Doc: web.Doc{
 			ID: "deleteOperatorToken", Tag: "Operators", Summary: "Revoke an operator token",

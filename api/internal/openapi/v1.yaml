@@ -426,17 +426,13 @@ components:
       x-status: 409
       description: Only restricted keys would remain.
       content: {application/json: {schema: {$ref: Error}, example: {error: this is the account's last unrestricted key}}}
-    UpgradeNodes:
-      x-status: 409
-      description: A node in the cluster runs a release without this feature. Upgrade the node named in `detail`.
-      content: {application/json: {schema: {$ref: Error}, example: {error: not possible before all nodes of the cluster are upgraded, detail: 'trusted accounts: node n2 runs a release that cannot read this: upgrade it first'}}}
     QueueNotEmpty:
       x-status: 409
       description: The queue has pending deliveries.
       content: {application/json: {schema: {$ref: Error}, example: {error: queue is not empty, detail: 'wait until its deliveries have finished, or cancel them with ?cancel=true'}}}
     Unchangeable:
       x-status: 409
-      description: The change does not fit the delivery, or a node of the cluster needs an upgrade. The detail says what to do.
+      description: The change does not fit the delivery. The detail says what to do.
       content: {application/json: {schema: {$ref: Error}, example: {error: delivery cannot be changed, detail: 'it is a dead letter: ask for a replay with the change'}}}
     Finished:
       x-status: 409
@@ -507,7 +503,7 @@ components:
         jitter: {type: string, enum: [full, none], description: 'full: wait a random time up to the delay; none: wait exactly the delay. Default: full.'}
         timeout_ms: {type: integer, description: "Time limit of each attempt, up to the end of the response headers, from 1000 to 30000, in a schedule to 900000, or to the server's --max-timeout; other values are clamped. Default: 10000."}
         respect_retry_after: {type: boolean, description: "Whether a target's Retry-After header replaces the delay. Default: true."}
-        retry_on: {type: array, description: '4xx statuses to retry instead of rejecting the delivery. 3xx, 408, 429 and 5xx are always retried. In a cluster, all nodes must run a release that supports this field. Default: none.', items: {type: integer, minimum: 300, maximum: 599}}
+        retry_on: {type: array, description: '4xx statuses to retry instead of rejecting the delivery. 3xx, 408, 429 and 5xx are always retried. Default: none.', items: {type: integer, minimum: 300, maximum: 599}}
       examples: [{max_attempts: 10, backoff: exponential, base_delay_ms: 1000, max_delay_ms: 3600000, jitter: full, timeout_ms: 10000, respect_retry_after: true, retry_on: [409, 423]}]
     DefaultPolicy:
       x-go: native.policyJSON
@@ -952,14 +948,14 @@ components:
         request: {examples: [{source: harepost_outbox, key: '0b8f6c1e-5d0a-4a57-9d57-6c1f0f3b7a21', app: acme, error: null}]}
       examples: [{kind: message, id: msg_2yZwUhtgs5Ai8T9yRQJXA58jOr3, match: event_id, exact: true, title: ord_123, account: {id: acc_04t9qm2x7c3e0, name: shop}, application: {id: app_2yZwUhtgs5Ai8T9yRQJXA58jOr2, uid: acme, name: Acme}, uid: null, url: null, event_type: order.paid, created_at: '2026-06-10T14:22:10Z'}]
     AuditPage:
-      x-go: native.auditEndJSON
+      x-go: native.nextJSON
       description: A page of the audit trail, newest first.
       required: [data]
       properties:
         next_cursor: {pattern: $AuditID}
         data: {type: array, items: {$ref: AuditEntry}, maxItems: 100, description: The entries}
         warnings: {$ref: Warnings}
-      examples: [{data: [{id: aud_06h0nb0n4r000ey7c6ak1gjkk8, at: '2026-06-10T14:22:10Z', account_id: acc_04t9qm2x7c3e0, action: domain.deleted, object: {type: domain, id: your-app.com, name: null}, application_id: null, changes: [], actor: {type: api_key, id: key_04t9qm2x7c3e0, name: deploy}, request_id: '5f2b8c1d9e0a7b34', address: '203.0.113.7', count: 1, first_at: '2026-06-10T14:22:10Z'}], next_cursor: null, recording: true}]
+      examples: [{data: [{id: aud_06h0nb0n4r000ey7c6ak1gjkk8, at: '2026-06-10T14:22:10Z', account_id: acc_04t9qm2x7c3e0, action: domain.deleted, object: {type: domain, id: your-app.com, name: null}, application_id: null, changes: [], actor: {type: api_key, id: key_04t9qm2x7c3e0, name: deploy}, request_id: '5f2b8c1d9e0a7b34', address: '203.0.113.7', count: 1, first_at: '2026-06-10T14:22:10Z'}], next_cursor: null}]
     AuditEntry:
       x-go: native.auditEntryJSON
       description: One change, or several that were merged.

@@ -18,6 +18,7 @@ import (
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/delivery/schedbridge"
 	"github.com/harepost/harepost/engine/internal/runner"
+	"github.com/harepost/harepost/engine/internal/stored/protocol"
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/scheduler"
 )
@@ -54,6 +55,9 @@ func NewWithMemTable(t testing.TB, bytes int64) *core.Core {
 			t.Error(err)
 		}
 	})
+	if err := c.UseProtocol(c.Term(), protocol.Base); err != nil {
+		t.Fatal(err)
+	}
 	return c
 }
 
@@ -180,3 +184,5 @@ func (l *directLog) AppendLater(term uint64, cmd []byte, cookie any) error {
 }
 
 func (*directLog) MayDispatch() bool { return true }
+
+func (*directLog) OldestProtocol() (version int, node string) { return protocol.Newest, "" }

@@ -170,7 +170,7 @@ func (m *Membership) transferTarget(c *configuration, id string) (raft.Server, e
 	if k, _ := m.peers.get(id); k.unfit != "" {
 		return s, fmt.Errorf("%w: node %s is not fit to lead: %s", ErrNoNextLeader, id, k.unfit)
 	}
-	if m.transferFailed(s.ID) {
+	if m.consensus().TransferFailed(s.ID) {
 		return s, fmt.Errorf("%w: node %s: %w", ErrNoNextLeader, id, ErrTransferFailed)
 	}
 	return s, nil
@@ -197,7 +197,7 @@ func (m *Membership) successor(c *configuration) (id, unfit string) {
 		k, known := m.peers.get(string(s.ID))
 		switch {
 		case !known || s.Suffrage != raft.Voter || !m.isAlive(string(s.ID)):
-		case m.transferFailed(s.ID):
+		case m.consensus().TransferFailed(s.ID):
 			why = append(why, fmt.Sprintf("node %s: %v", s.ID, ErrTransferFailed))
 		case k.unfit != "":
 			why = append(why, fmt.Sprintf("node %s: %s", s.ID, k.unfit))
@@ -206,12 +206,6 @@ func (m *Membership) successor(c *configuration) (id, unfit string) {
 		}
 	}
 	return id, strings.Join(why, "; ")
-}
-
-// transferFailed reports whether a transfer to the node has already failed in this term.
-func (m *Membership) transferFailed(id raft.ServerID) bool {
-	r, ok := m.consensus().(interface{ TransferFailed(raft.ServerID) bool })
-	return ok && r.TransferFailed(id)
 }
 
 // alive counts the live voters, including this node. It skips the voter whose id equals without.

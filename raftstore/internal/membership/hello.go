@@ -1,12 +1,12 @@
 package membership
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
 
+	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/raftstore/internal/peernet"
 )
 
@@ -27,11 +27,10 @@ type Hello struct {
 	Protocol int    `json:"protocol"`
 	Version  string `json:"version"` // the program's version, for display
 
-	// ZoneRules is the release of the node's time zone rules, for display. 0.3.0 does not send it.
+	// ZoneRules is the release of the node's time zone rules, for display.
 	ZoneRules string `json:"zone_rules,omitempty"`
 
-	// Commands is the node's engine.Protocol. Nodes below version 3 neither send nor read this
-	// field; their commands have the version in Protocol.
+	// Commands is the node's engine.Protocol.
 	Commands int `json:"commands,omitempty"`
 
 	ClusterID    string        `json:"cluster_id,omitempty"` // empty if the node has no cluster yet
@@ -52,7 +51,7 @@ type Hello struct {
 	Unfit string `json:"unfit,omitempty"` // why the node should not lead; empty if it may
 
 	// Unreached has the members that the node cannot connect to, each with the id of the incarnation that it
-	// knows. 0.5.0 does not send it.
+	// knows.
 	Unreached map[string]string `json:"unreached,omitempty"`
 
 	Expect  int       `json:"expect,omitempty"`  // --bootstrap-expect of a node that waits for others
@@ -67,9 +66,6 @@ type Hello struct {
 const helloPeers = 64
 
 func (h *Hello) incarnation() Incarnation { return h.Incarnations[len(h.Incarnations)-1] }
-
-// commandVersion returns the newest version of commands that the node reads.
-func (h *Hello) commandVersion() int { return cmp.Or(h.Commands, h.Protocol) }
 
 // check rejects a malformed hello.
 func (h *Hello) check() error {
@@ -122,9 +118,9 @@ func (m *Membership) verify(h *Hello) *Refusal {
 	case h.Protocol < Protocol-1 || h.Protocol > Protocol+1:
 		return &Refusal{Why: fmt.Sprintf("node %s runs version %s (protocol %d) and node %s version %s (protocol %d): upgrade one release at a time, and finish all nodes before the next release",
 			h.NodeID, h.Version, h.Protocol, me.NodeID, m.o.Version, Protocol)}
-	case h.commandVersion() < oldestPeerCommands:
+	case h.Commands < engine.BaseProtocol:
 		// It is not final, because the older nodes may be the working cluster, and must not exit.
-		return &Refusal{Why: fmt.Sprintf("node %s runs version %s and node %s version %s: upgrade one release at a time, and first bring all nodes to 0.3.0",
+		return &Refusal{Why: fmt.Sprintf("node %s runs version %s, which cannot read what node %s writes with version %s: first bring all nodes to 0.10.0",
 			h.NodeID, h.Version, me.NodeID, m.o.Version)}
 	case h.NodeID == me.NodeID && h.ClusterID == "" && me.ClusterID != "":
 		return idTaken(h.NodeID, m.o.Address, h.Address, hasEmptyDirectory)

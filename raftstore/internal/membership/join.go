@@ -11,6 +11,8 @@ import (
 	"strings"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/harepost/harepost/engine"
 )
 
 // maxMembers bounds the number of nodes in a cluster.
@@ -97,7 +99,7 @@ func (m *Membership) handleJoin(ctx context.Context, r *joinRequest, peer string
 		return notJoined(true, "the --join-token does not match the token of node %s", me.NodeID), nil
 	case r.Hello.ClusterID != "" && r.Hello.ClusterID != me.ClusterID:
 		return notJoined(true, "the directory belongs to the cluster %s, not to %s: use an empty directory", r.Hello.ClusterID, me.ClusterID), nil
-	case r.Hello.Protocol < Protocol-1 || r.Hello.Protocol > Protocol+1 || r.Hello.commandVersion() < oldestPeerCommands:
+	case r.Hello.Protocol < Protocol-1 || r.Hello.Protocol > Protocol+1 || r.Hello.Commands < engine.BaseProtocol:
 		return notJoined(true, "%s", m.verify(&r.Hello).Why), nil
 	case m.required.excludes(&r.Hello):
 		return notJoined(true, "%s", tooOld(&r.Hello, m.o.Version).Why), nil

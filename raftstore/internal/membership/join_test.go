@@ -118,7 +118,7 @@ func (p *peerNode) finishStart(t *testing.T, n *network) (err error) {
 	c.NoLegacyTelemetry = true
 	p.raft, err = raft.NewRaft(c, watcher{p}, p.logs, p.logs, p.snaps, gated{p.trans, p})
 	rafttest.NoError(t, err)
-	b.Start(p.raft, func() error {
+	b.Start(plainRaft{p.raft}, func() error {
 		if p.full.Load() {
 			return errors.New("its disk is full")
 		}
@@ -524,3 +524,8 @@ func TestMembers(t *testing.T) {
 		})
 	})
 }
+
+// A plainRaft is a Consensus whose transfers never fail.
+type plainRaft struct{ *raft.Raft }
+
+func (plainRaft) TransferFailed(raft.ServerID) bool { return false }

@@ -63,7 +63,7 @@ func (do httpCaller) Call(ctx context.Context, address, path string, body []byte
 	return resp.StatusCode(), resp.Body(), nil
 }
 
-// Consensus is the part of *raft.Raft that a Membership uses.
+// Consensus is the part of *raft.Raft that a Membership uses, and what the node knows of transfers.
 type Consensus interface {
 	State() raft.RaftState
 	LeaderWithID() (raft.ServerAddress, raft.ServerID)
@@ -74,9 +74,10 @@ type Consensus interface {
 	RemoveServer(id raft.ServerID, prevIndex uint64, timeout time.Duration) raft.IndexFuture
 	LeadershipTransfer() raft.Future
 	LeadershipTransferToServer(id raft.ServerID, address raft.ServerAddress) raft.Future
-}
 
-var _ Consensus = (*raft.Raft)(nil)
+	// TransferFailed reports whether a transfer to the node has already failed in this term.
+	TransferFailed(id raft.ServerID) bool
+}
 
 // MembershipOptions configures a Membership. FS, Dir, Identity, Address and Caller are required.
 type MembershipOptions struct {

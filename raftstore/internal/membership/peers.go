@@ -135,7 +135,7 @@ func (p *peers) trust(h *Hello, now time.Time) error {
 		p.dirty = true
 	}
 	k.Since, k.Incarnation, k.IncarnationID, k.Address, k.API = h.Since, incarnation.Number, incarnation.ID, h.Address, h.API
-	k.admitted, k.version, k.protocol, k.unfit, k.heard = true, h.Version, h.commandVersion(), h.Unfit, now
+	k.admitted, k.version, k.protocol, k.unfit, k.heard = true, h.Version, h.Commands, h.Unfit, now
 	k.zoneRules, k.unreached, k.last = h.ZoneRules, h.Unreached, max(k.last, h.LastIndex)
 	if fresh {
 		k.last = h.LastIndex

@@ -10,9 +10,6 @@ import (
 // commandVersion is the newest version of commands that this node reads.
 const commandVersion = engine.Protocol
 
-// oldestPeerCommands is the version of release 0.3.0. The engine does not write what an older node reads.
-const oldestPeerCommands = 4
-
 // OldestProtocol returns the lowest command version among the members, and that member's id. A
 // member that has sent no hello since this node started counts as version 0. If the configuration
 // is unknown, the result is 0 and "".
@@ -49,7 +46,7 @@ type commandFloor struct{ version atomic.Pointer[func() int] }
 // excludes reports whether the sender of h cannot read the data.
 func (f *commandFloor) excludes(h *Hello) bool {
 	version := f.version.Load()
-	return version != nil && h.commandVersion() < (*version)()
+	return version != nil && h.Commands < (*version)()
 }
 
 // tooOld refuses a node that a commandFloor excludes. current is this program's version.

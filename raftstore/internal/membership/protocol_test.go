@@ -9,6 +9,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/raft"
+
+	"github.com/harepost/harepost/engine"
 )
 
 // withCommands returns a rewrite that gives the nodes at some addresses another version of commands.
@@ -21,14 +23,14 @@ func withCommands(versions map[string]int) func(from string, message []byte) []b
 	}
 }
 
-func TestPeerOfRelease020IsRefusedByNameAndNeedNotExit(t *testing.T) {
+func TestPeerOfRelease070IsRefusedByNameAndNeedNotExit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNetwork(t)
 		node := n.startNode(vfs.NewMem(), "n1", "a1").member("c", 1, 10)
 		h := n.startNode(vfs.NewMem(), "n2", "a2").member("c", 1, 10).hello()
-		h.Commands, h.Version = 3, "0.2.0"
+		h.Commands, h.Version = engine.BaseProtocol-1, "0.7.0"
 		refusal := node.verify(&h)
-		if refusal == nil || refusal.Final || !strings.Contains(refusal.Why, "node n2 runs version 0.2.0") || !strings.Contains(refusal.Why, "to 0.3.0") {
+		if refusal == nil || refusal.Final || !strings.Contains(refusal.Why, "node n2 runs version 0.7.0") || !strings.Contains(refusal.Why, "to 0.10.0") {
 			t.Errorf("the refusal is %+v", refusal)
 		}
 	})
@@ -38,8 +40,8 @@ func TestPeerOfRelease020IsRefusedByNameAndNeedNotExit(t *testing.T) {
 func TestOldestProtocolIsMinimumOverMembers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNetwork(t)
-		older := map[string]int{"a2": 4, "a3": 5} // the commands of releases 0.3.0 and 0.4.0
-		n.rewrite = withCommands(older)
+		versions := map[string]int{"a2": engine.BaseProtocol, "a3": commandVersion + 1}
+		n.rewrite = withCommands(versions)
 		leader := n.startNode(vfs.NewMem(), "n1", "a1").member("c", 1, 10)
 		want := func(protocol int, node string) {
 			t.Helper()
@@ -61,23 +63,13 @@ func TestOldestProtocolIsMinimumOverMembers(t *testing.T) {
 		second := start("n2", "a2", disk)
 		want(0, "n3")
 		start("n3", "a3", vfs.NewMem())
-		want(4, "n2")
+		if engine.BaseProtocol < commandVersion {
+			want(engine.BaseProtocol, "n2")
+		}
 
 		second.shutDown()
-		delete(older, "a2")
+		delete(versions, "a2")
 		start("n2", "a2", disk)
-		want(5, "n3")
-		leader.Configured(6, raft.Configuration{Servers: []raft.Server{{ID: "n1", Address: "a1"}, {ID: "n2", Address: "a2"}}})
 		want(commandVersion, "n1")
-	})
-}
-
-// The last release speaks protocol 1 and refuses a peer above 2, whatever commands it reads.
-func TestHelloStaysAcceptableToLastRelease(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		h := newNetwork(t).startNode(vfs.NewMem(), "n1", "a1").member("c", 1, 10).hello()
-		if h.Protocol > 2 || h.Commands < 3 {
-			t.Errorf("hello has protocol %d and commands %d, want at most 2 and at least 3", h.Protocol, h.Commands)
-		}
 	})
 }

@@ -59,38 +59,3 @@ func TestBackupsOfFollowersAreAudited(t *testing.T) {
 	}
 	c.stopAndCheck()
 }
-
-func TestOlderReleaseCanReturnUntilTrailIsStarted(t *testing.T) {
-	t.Parallel()
-	old, between := harnesstest.Released(t, "0.2.0"), harnesstest.Released(t, "0.3.0")
-	current, ctx := harnesstest.Program(t), cmdtest.Context(t)
-	c := startCluster(t, old)
-	account, err := c.Nodes[0].CreateAccount(ctx, "shop")
-	must.NoError(t, err)
-	api := svixuser.APIAt(t, c.Nodes[0].Address, account.APIKey).Root()
-	api.Retry503 = true
-	install := func(program string, nodes ...*harness.Server) {
-		t.Helper()
-		for _, n := range nodes {
-			must.NoError(t, n.Stop(ctx))
-			n.Program = []string{program}
-			must.NoError(t, c.Start(ctx, n))
-			harnesstest.InjectDelay(electionTimeout) // a node refuses votes just after its start
-		}
-		c.lead(c.Nodes[0])
-		api.Delete("/v1/keys/" + api.Post("/v1/keys", `{}`).Is(201).Text("id")).Is(204)
-	}
-	install(between, c.Nodes...)
-	install(current, c.Nodes...)
-	operate(t, c.Nodes[1], "backup", filepath.Join(t.TempDir(), "backup.tar"))
-	api.Admin().Get("/v1/audit").Is(200).Has(`{"data":[],"recording":false}`)
-
-	for _, program := range []string{between, old, between, current} {
-		install(program, c.Nodes...)
-	}
-	svixuser.WaitFor(t, "the trail's start", func() bool { return api.Admin().Post("/v1/audit/start", `{}`).Status == 204 })
-	operate(t, c.Nodes[1], "audit", "start")
-	api.Post("/v1/keys", `{}`).Is(201)
-	must.Equal(t, "entries of new keys", countAudited(t, c.Nodes[2], "key.created"), 1)
-	c.stopAndCheck()
-}

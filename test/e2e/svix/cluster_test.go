@@ -172,25 +172,41 @@ func firstLogIndex(t *testing.T, n *harness.Server) (index int) {
 	return index
 }
 
-// An operator skips releases by mistake. The old nodes must go on, and the upgraded one must be able to return.
+// An operator skips releases by mistake, from one that cannot read protocol 8. The old nodes must continue,
+// and the upgraded one must be able to return. Once two are upgraded, they continue without the third.
 func TestOlderReleaseRefusedAsPeerKeepsItsCluster(t *testing.T) {
 	t.Parallel()
-	old, ctx := harnesstest.Released(t, "0.2.0"), cmdtest.Context(t)
+	old, current, ctx := harnesstest.Released(t, "0.7.0"), harnesstest.Program(t), cmdtest.Context(t)
 	c := startCluster(t, old, "--dev")
-	upgraded, other := c.Nodes[0], c.Nodes[1]
-	c.lead(other)
-	app, _, r := svixuser.Subscribe(c.org(other), 200)
+	first, second, last := c.Nodes[0], c.Nodes[1], c.Nodes[2]
+	c.lead(second)
+	app, _, r := svixuser.Subscribe(c.org(second), 200)
+	install := func(n *harness.Server, program string) {
+		must.NoError(t, n.Stop(ctx))
+		n.Program = []string{program}
+		must.NoError(t, c.Launch(n))
+	}
+	awaitAdvice := func(n *harness.Server) {
+		svixuser.WaitFor(t, "the advice", func() bool { return strings.Contains(n.Process.Stderr.Tail(100), "first bring all nodes to 0.10.0") })
+	}
 
-	must.NoError(t, upgraded.Stop(ctx))
-	upgraded.Program = []string{harnesstest.Program(t)}
-	must.NoError(t, c.Launch(upgraded))
-	svixuser.WaitFor(t, "the advice", func() bool { return strings.Contains(c.Output(100), "first bring all nodes to 0.3.0") })
+	install(first, current)
+	awaitAdvice(first)
+	r.AwaitMessage(app.Send("a"))
+	install(first, old)
+	must.NoError(t, first.Ready(ctx))
+	c.lead(first)
 	r.AwaitMessage(app.Send("a"))
 
-	must.NoError(t, upgraded.Stop(ctx))
-	upgraded.Program = []string{old}
-	must.NoError(t, c.Start(ctx, upgraded))
-	c.lead(upgraded)
-	r.AwaitMessage(app.Send("a"))
+	install(first, current)
+	install(second, current)
+	must.NoError(t, second.Ready(ctx))
+	awaitAdvice(last)
+	missed := app.Send("a")
+	r.AwaitMessage(missed)
+	install(last, current)
+	must.NoError(t, last.Ready(ctx))
+	c.lead(last)
+	missed.Get("").Is(200)
 	c.stopAndCheck()
 }

@@ -161,3 +161,7 @@ func (r receiver) Do(_ *transport.Request, res *transport.Result) {
 func (receiver) CheckKnown(string, uint16) (bool, error)             { return true, nil }
 func (receiver) CheckHost(context.Context, string, uint16) error     { return nil }
 func (receiver) LookupTXT(context.Context, string) ([]string, error) { return nil, nil }
+
+func (receiver) CheckRequest(context.Context, *transport.Request, time.Duration) *transport.BlockedError {
+	return nil
+}

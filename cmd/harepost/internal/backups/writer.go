@@ -199,8 +199,7 @@ func (w *writer) isForeign(p point) bool {
 
 // split moves the server to a new lineage, because another server has written to the current lineage.
 // This stops the writer. Only the current leader can commit a split, so a deposed leader cannot. If the
-// split fails, for example because a node of the cluster runs an earlier release, the writer continues
-// but deletes nothing.
+// split fails, the writer continues but deletes nothing.
 func (w *writer) split(ctx context.Context, reason string) {
 	w.update(func(p *progress) { p.contested = errors.New(reason + ", so nothing is deleted") })
 	if err := w.Lineages.Split(ctx, w.lineage.ID, reason); err != nil {

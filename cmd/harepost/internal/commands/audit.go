@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
-	"net/http"
 	"strings"
 	"time"
 
@@ -19,8 +18,7 @@ import (
 
 // AuditCmd implements "harepost audit".
 type AuditCmd struct {
-	List  auditListCmd  `cmd:"" help:"List who changed what, newest first. With --json, one entry per line."`
-	Start auditStartCmd `cmd:"" help:"Start the audit trail after an upgrade from a release that had none (needs the admin token)."`
+	List auditListCmd `cmd:"" help:"List who changed what, newest first. With --json, one entry per line."`
 }
 
 type auditListCmd struct {
@@ -79,11 +77,7 @@ func (c *auditListCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 		}
 		return rows, last.NextCursor, err
 	}))
-	switch {
-	case err != nil:
-	case !last.Recording:
-		fmt.Fprintln(sh.Err, "The trail has not started, so changes are only in the server's log. The operator can run: harepost audit start")
-	case last.NextCursor != nil:
+	if err == nil && last.NextCursor != nil {
 		fmt.Fprintf(sh.Err, "More results: repeat the command with --all or --cursor %s\n", terminal.Printable(*last.NextCursor))
 	}
 	return err
@@ -124,18 +118,4 @@ func auditChangesText(changes []client.AuditChange) string {
 		}
 	}
 	return strings.Join(texts, "; ")
-}
-
-type auditStartCmd struct {
-	remote.AdminFlags `embed:""`
-}
-
-// Help returns the text that kong shows below the usage line.
-func (c *auditStartCmd) Help() string {
-	return `Release 0.2.0 cannot read the data afterwards, so going back to it needs a backup. A new server, or one with applications, starts its trail by itself.`
-}
-
-// Run starts the trail.
-func (c *auditStartCmd) Run(sh *terminal.Shell, api *remote.Session) error {
-	return view.Line("the audit trail is recording").Show(sh, api, http.MethodPost, remote.At("/v1/audit/start"), nil)
 }

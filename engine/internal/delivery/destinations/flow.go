@@ -108,9 +108,8 @@ func (c *FlowChanges) Keep(f *Flow) {
 	c.kept[delivery.FlowDestination(f.Key)] = true
 }
 
-// Add adds the limits of f to the changes. It locks the account's settings until Close. If expendable
-// is set, a new setting is lane.Setting.Expendable.
-func (c *FlowChanges) Add(f *Flow, expendable bool) error {
+// Add adds the limits of f to the changes. It locks the account's settings until Close.
+func (c *FlowChanges) Add(f *Flow) error {
 	c.lock()
 	set, ok := c.settings[delivery.FlowDestination(f.Key)]
 	if !ok {
@@ -120,8 +119,7 @@ func (c *FlowChanges) Add(f *Flow, expendable bool) error {
 	if !f.applyTo(&set) {
 		return nil
 	}
-	set.Expendable = set.Expendable || isNew && expendable
-	if err := c.service.checkStorable(&set); err != nil {
+	if err := checkQuota(&set); err != nil {
 		return err
 	}
 	if c.settings == nil {

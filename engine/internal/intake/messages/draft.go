@@ -31,7 +31,6 @@ type draft struct {
 	event     *filter.Event             // nil until a filter needs it
 	filtered  int                       // of skipped
 	undecided map[*fanout.Endpoint]bool // of endpoints; nil until a filter is not finished
-	mayDefer  bool                      // every node can finish a filter at the first attempt
 	refusal   error                     // refuses the message, because a filter cannot decide
 
 	types *catalog.TypeCounter // of the application, or nil
@@ -110,8 +109,11 @@ func (d *draft) offer(ep *fanout.Endpoint, c *core.Core) *draft {
 		d.polled = append(d.polled, fanout.Placement{Endpoint: ep.ID, Undecided: !decided})
 	case passes:
 		d.endpoints = append(d.endpoints, ep)
-	case d.mayDefer:
+	default:
 		skip(fanout.SkippedUndecided)
+		if d.undecided == nil {
+			d.undecided = make(map[*fanout.Endpoint]bool)
+		}
 		d.endpoints, d.undecided[ep] = append(d.endpoints, ep), true
 	}
 	return d

@@ -313,24 +313,6 @@ func TestDeletedEndpointsExpireInBoundedSteps(t *testing.T) {
 	equal(t, f.count(record.DeletedEndpoint.Range()), stepEndpoints)
 }
 
-// An unheardLog belongs to a cluster with a node that has not announced its version.
-type unheardLog struct{ core.Log }
-
-func (unheardLog) OldestProtocol() (int, string) { return 0, "n3" }
-
-func TestUnheardNodeBlocksOnlyFirstUse(t *testing.T) {
-	f := newFixture(t)
-	heard := f.core.Log
-	f.core.Log = unheardLog{heard}
-	if _, ok := errOf(f.TokenSecret(t.Context())).(*core.UpgradeError); !ok {
-		t.Error("the first record was not refused")
-	}
-	f.core.Log = heard
-	f.newApp("first")
-	f.core.Log = unheardLog{heard}
-	f.newApp("second")
-}
-
 func TestCachedSubscribersAllocateNothing(t *testing.T) {
 	f := newFixture(t)
 	f.newApp("shop")

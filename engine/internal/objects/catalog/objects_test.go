@@ -87,19 +87,3 @@ func TestObjectsOnlyShrinkWhileStorageIsFull(t *testing.T) {
 	wantErr(t, f.notes().Delete(t.Context(), f.a, "a"), nil)
 	wantErr(t, f.notes().Delete(t.Context(), f.a, "a"), fanout.ErrNotFound)
 }
-
-// A previousLog belongs to a cluster with a node of release 0.2.0.
-type previousLog struct{ core.Log }
-
-func (previousLog) OldestProtocol() (int, string) { return protocol.Records, "n2" }
-
-func TestNewKindWaitsForItsProtocolAndPutsItIntoEffect(t *testing.T) {
-	f := newFixture(t)
-	upgraded := f.core.Log
-	f.core.Log = previousLog{upgraded}
-	f.newApp("of a released kind")
-	equal[error](t, f.putNote("a", ""), &core.UpgradeError{Feature: "notes", Node: "n2"})
-	f.core.Log = upgraded
-	wantErr(t, f.putNote("a", ""), nil)
-	equal(t, f.core.State().Protocol(), protocol.Newest)
-}

@@ -12,7 +12,6 @@ import (
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/core"
-	"github.com/harepost/harepost/engine/internal/stored/protocol"
 	"github.com/harepost/harepost/engine/internal/stored/record"
 	"github.com/harepost/harepost/internal/orgid"
 )
@@ -119,9 +118,6 @@ func (s orgs) createOrg(ctx context.Context, org fanout.ID, name string) (accoun
 	}
 	w.grows = true
 	hashed := name != fanout.OrgPrefix.Format(org)
-	if hashed { // before the first step, so that a refusal leaves no account
-		w.need.Raise(protocol.Need{Version: record.OrgName.Protocol, Feature: record.OrgName.Plural})
-	}
 	if !s.core.State().Directory().Has(a) {
 		if s.core.State().Directory().Len() >= s.maxAccounts {
 			return 0, fmt.Errorf("%w: a server with %d accounts creates none for a new organization: ask the operator to delete unused ones", fanout.ErrLimit, s.maxAccounts)

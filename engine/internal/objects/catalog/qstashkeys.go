@@ -16,8 +16,7 @@ func (s *Service) FindQStashKeys(a account.ID) (*record.KeyPair, error) {
 	return Shared(s, a, record.QStashKeys, "")
 }
 
-// QStashKeys returns an account's signing keys. It creates them on first use, so that a server which
-// does not use them can go back to the previous release.
+// QStashKeys returns an account's signing keys. It creates them on first use.
 func (s *Service) QStashKeys(ctx context.Context, a account.ID) (record.KeyPair, error) {
 	if keys, err := s.FindQStashKeys(a); err != nil {
 		return record.KeyPair{}, err

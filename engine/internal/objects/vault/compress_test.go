@@ -10,9 +10,7 @@ import (
 
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/delivery"
-	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/coretest"
-	"github.com/harepost/harepost/engine/internal/stored/protocol"
 	"github.com/harepost/harepost/engine/seal"
 	"github.com/harepost/harepost/test/must"
 )
@@ -55,7 +53,7 @@ func TestCompressedBodiesOfTheFixtureOpen(t *testing.T) {
 	must.Equal(t, "the body and the content", []any{body, content}, []any{repetitive, Content{Payload: repetitive, Params: []byte("{}")}})
 }
 
-func TestOnlyABodyThatShrinksIsCompressedAndRaisesTheProtocol(t *testing.T) {
+func TestOnlyABodyThatShrinksIsCompressed(t *testing.T) {
 	random := make([]byte, 2000)
 	rand.Read(random)
 	for name, c := range map[string]struct {
@@ -70,22 +68,7 @@ func TestOnlyABodyThatShrinksIsCompressedAndRaisesTheProtocol(t *testing.T) {
 			must.NoError(t, err)
 			must.Equal(t, name+": it opens, and is shorter", []bool{bytes.Equal(opened, c.body), len(stored) < len(c.body)}, []bool{true, c.isCompressed})
 		}
-		must.Equal(t, name+": the protocol is raised", v.core.State().Protocol() == protocol.Release0_5, c.isCompressed)
 	}
-}
-
-// olderNode is the log of a cluster in which one node runs release 0.4.0.
-type olderNode struct{ core.Log }
-
-func (olderNode) OldestProtocol() (int, string) { return protocol.Release0_4, "n2" }
-
-func TestNothingIsCompressedBesideAnOlderNode(t *testing.T) {
-	v, cipher, _ := fixtureVault(t)
-	v.core.Log = olderNode{v.core.Log}
-	stored, err := v.SealPayload(owner, someID, Content{Payload: repetitive})
-	must.NoError(t, err)
-	opened, err := cipher.Open(seal.Body, stored)
-	must.Equal(t, "what release 0.4.0 reads", []any{opened, err}, []any{repetitive, nil})
 }
 
 func TestStoredSizeDoesNotShowWhatAPayloadSharesWithAHeader(t *testing.T) {

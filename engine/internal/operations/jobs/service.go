@@ -167,10 +167,8 @@ func (s *Service) start(ctx context.Context, j job.Job) (started job.Job, err er
 func (s *Service) tryStart(ctx context.Context, j job.Job) (job.Job, error) {
 	defer s.locks.lockAccount(j.Account)()
 	term := s.core.Term()
-	if need := filters.Need(&j.Filter); need.Version > 0 {
-		if err := s.core.RequireProtocol(need.Version, need.Feature); err != nil {
-			return job.Job{}, err
-		}
+	if err := s.core.RequireProtocol(filters.Need(&j.Filter)); err != nil {
+		return job.Job{}, err
 	}
 	running := len(s.core.State().JobsWhere(j.Account, func(o *job.Job) bool { return !o.Kind.OfMessages() && !o.DeletesQueue() && o.Status == job.Running }))
 	if running >= s.opts.JobsPerAccount {

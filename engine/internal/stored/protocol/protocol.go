@@ -1,22 +1,13 @@
 // Package protocol lists the versions of the log's commands and of the state that they build.
 //
-// Versions 2 and 3 only add commands, which the leader writes once every node can read them. From
-// version 4 on, an activation command puts the version into effect at one index of the log, so
-// existing commands may change their meaning from that index on. The activation command and the state
-// both store the name of the first release that can read them, so that an older program can name that
-// release in its error message.
+// Versions 2 and 3 only add commands. From version 4 on, an activation command puts the version into
+// effect at one index of the log, so existing commands may change their meaning from that index on.
+// The activation command and the state both store the name of the first release that can read them,
+// so that an older program can name that release in its error message.
 //
-// The leader appends the activation command once every node can read the version, and only when the
-// version is needed, because the command prevents a downgrade to the previous release:
-//
-//   - Version 4 is activated as soon as the server has applications.
-//   - Version 5 is activated by a new server's first account. On an upgraded server, it is activated
-//     by the first new API key or by the first use of a feature of version 5. A send alone does not
-//     activate version 5. Until the activation, a send does not store the 8 bytes that identify its
-//     API key.
-//   - Version 6 is activated by the first body that a server with encryption compresses.
-//   - Version 7 is activated by the first change that keeps the retries.
-//   - Version 8 is activated by the first change that withdraws such an attempt.
+// A leader puts [Base] into effect before it accepts anything, so no feature up to that version asks
+// for it. A later version prevents a downgrade to the last release. The leader therefore activates
+// it with its first use, and only once every node can read it.
 package protocol
 
 import (
@@ -35,6 +26,9 @@ const (
 	Release0_5 = 6 // a body may be compressed before it is encrypted
 	Release0_7 = 7 // a change may add a manual attempt, also to a send
 	Release0_8 = 8 // a later time withdraws that attempt
+
+	// Base is the newest version that the last release reads, and so every node of a cluster.
+	Base = Release0_8
 
 	// Newest is the newest version that this program reads.
 	Newest = Release0_8

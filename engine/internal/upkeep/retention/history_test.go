@@ -14,7 +14,6 @@ import (
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/coretest"
-	"github.com/harepost/harepost/engine/internal/stored/protocol"
 	"github.com/harepost/harepost/test/must"
 )
 
@@ -72,27 +71,6 @@ func TestDroppedBytesAreNoMoreThanTheStoreHas(t *testing.T) {
 	must.NoError(t, json.Unmarshal([]byte(log.String()), &line))
 	if line.Bytes == 0 || line.Bytes > stored {
 		t.Errorf("%d bytes are said to be dropped, of %d", line.Bytes, stored)
-	}
-}
-
-// A mixedLog is the log of a cluster with a node of the previous release.
-type mixedLog struct{ core.Log }
-
-func (mixedLog) OldestProtocol() (int, string) { return protocol.Records - 1, "old" }
-
-func TestRetentionOfMessagesWaitsForOlderNodes(t *testing.T) {
-	c := coretest.New(t)
-	s, a, log := New(c, Periods{Messages: time.Hour}), coretest.NewAccount(t, c), c.Log
-	id, _ := coretest.AcceptMessage(t, c, a, nil, "x")
-	coretest.Advance(c, 3*time.Hour)
-	c.Log = mixedLog{log}
-	s.DropExpired(t.Context(), coretest.State(c))
-	if _, err := New(c, Periods{}).NewQuota(1, 1, time.Hour, nil).Trim(t.Context(), coretest.State(c), 2); err != nil || kept(t, c, a, id) != "all" {
-		t.Errorf("an older node got a command that it cannot read; trim: %v", err)
-	}
-	c.Log = log
-	if s.DropExpired(t.Context(), coretest.State(c)); kept(t, c, a, id) != "nothing" {
-		t.Error("retention did not resume after the upgrade")
 	}
 }
 

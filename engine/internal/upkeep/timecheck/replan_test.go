@@ -6,9 +6,7 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/engine/internal/clock"
-	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/coretest"
-	"github.com/harepost/harepost/engine/internal/stored/protocol"
 	"github.com/harepost/harepost/engine/state"
 )
 
@@ -43,19 +41,5 @@ func TestReplanMovesALongBacklogOfAnUnknownLeapOnce(t *testing.T) {
 	report, failure := coretest.State(s.core).Verify()
 	if err := errors.Join(append(report.Findings, err, failure)...); err != nil {
 		t.Error(err)
-	}
-}
-
-// mixedLog is the log of a cluster with a node of the previous release.
-type mixedLog struct{ core.Log }
-
-func (mixedLog) OldestProtocol() (int, string) { return protocol.Records, "n2" }
-
-func TestReplanWaitsForAllNodesToBeUpgraded(t *testing.T) {
-	s := afterLeap(t, 1)
-	s.core.Log = mixedLog{s.core.Log}
-	moved, err := s.replanAll(t.Context(), 1, clock.Leap{})
-	if _, ok := errors.AsType[*core.UpgradeError](err); !ok || moved != 0 {
-		t.Errorf("moved %d: %v", moved, err)
 	}
 }

@@ -9,8 +9,5 @@
 // The service that makes a change also describes the change, and the context carries the actor. So
 // changes are audited whichever API (Harepost's, Svix's or QStash's) has requested them.
 //
-// Storing entries needs protocol.Release0_3, but the trail never makes a change fail for that reason.
-// Until that version is in effect, the entries are written to the server's text log instead.
-//
 // The engine's runner runs [Service.Tasks]. All methods are safe for concurrent use.
 package trail

@@ -13,16 +13,14 @@ import (
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/delivery"
-	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/coretest"
-	"github.com/harepost/harepost/engine/internal/stored/protocol"
 	"github.com/harepost/harepost/engine/internal/stored/record"
 	"github.com/harepost/harepost/internal/audit"
 )
 
 const day = 24 * time.Hour
 
-// A fixture is a started trail with one account.
+// A fixture is a trail with one account.
 type fixture struct {
 	*Service
 	t *testing.T
@@ -38,7 +36,6 @@ func newFixture(t *testing.T) *fixture {
 		NewID:  func() audit.ID { return audit.ID(delivery.MakeID(delivery.Sequence(c.Now()), n.Add(1))) },
 	})
 	c.Trail = f.Service
-	f.check(f.Start(t.Context()))
 	return f
 }
 
@@ -224,30 +221,6 @@ func TestFullDiskRecordsBackupButNoPortalToken(t *testing.T) {
 	f.Note(t.Context(), audit.New(f.a, audit.PortalTokenIssued, "tok_1", ""))
 	if got := f.all(audit.Filter{}); got[0].Action != audit.BackupTaken || f.logged.Get() != 1 {
 		t.Errorf("the trail has %+v, and %d entries were logged", got, f.logged.Get())
-	}
-}
-
-// A clusterLog has one other node, which reads the given protocol.
-type clusterLog struct {
-	core.Log
-	oldest int
-}
-
-func (l *clusterLog) OldestProtocol() (int, string) { return l.oldest, "n2" }
-
-func TestNewClusterStartsTrailOnceItKnowsItsNodes(t *testing.T) {
-	for _, heard := range []int{protocol.Release0_3, protocol.Records} {
-		c := coretest.New(t)
-		log := &clusterLog{Log: c.Log}
-		c.Log = log
-		s := New(c, Options{})
-		s.Note(audit.WithActor(t.Context(), audit.Actor{}), audit.OfServer(audit.BackupTaken, ""))
-		for _, log.oldest = range []int{0, heard, protocol.Release0_3} {
-			s.StartIfDue()
-		}
-		if s.IsRecording() != (heard == protocol.Release0_3) {
-			t.Errorf("a node with protocol %d has been heard from, and recording is %v", heard, s.IsRecording())
-		}
 	}
 }
 

@@ -225,15 +225,13 @@ const isFiltered = (query) => ["action", "object", "actor", "since", "until"].so
 /** @param {Record<string, string>} query */
 async function entries(query) {
   const { action, object, actor, cursor } = query;
-  /** @type {{data: Entry[], next_cursor: string | null, recording: boolean}} */
+  /** @type {{data: Entry[], next_cursor: string | null}} */
   const page = await api.get("/audit", { action, object, actor, ...readRange(query), cursor, limit: pageSize });
   const unfinished = page.next_cursor && page.data.length < pageSize;
   const nothing = isFiltered(query) || cursor
     ? empty("No changes match", "An object or key must be given in full. Text is case-sensitive.")
     : empty("No changes yet", "Changes to keys, applications, endpoints, schedules, queues and settings appear here.");
   return [
-    !page.recording && notice("warn", "This server was upgraded, and records nothing until the operator runs ",
-      h("code", {}, "harepost audit start"), "."),
     table({
       label: "Audit trail",
       rows: page.data,
