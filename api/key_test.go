@@ -326,12 +326,12 @@ func TestFollowerAsksTheLeaderAboutAnOperatorToken(t *testing.T) {
 	if a := follower.do("GET", "/v1/backup", token, ""); a.status != 200 {
 		t.Errorf("a token that the follower does not know yet: %d %s", a.status, a.body)
 	}
-	if leader.engine.OperatorTokens()[0].LastUsed.IsZero() {
+	if leader.engine.Accounts().OperatorTokens()[0].LastUsed.IsZero() {
 		t.Error("the leader has not recorded the use")
 	}
 	follower.do("GET", "/v1/cluster", token, "").refused(403, "has the scope backup")
 
-	_, revoked, err := follower.engine.CreateOperatorToken(t.Context(), engine.KeyOptions{Scope: account.ScopeRead})
+	_, revoked, err := follower.engine.Accounts().CreateOperatorToken(t.Context(), engine.KeyOptions{Scope: account.ScopeRead})
 	if err != nil {
 		t.Fatal(err)
 	}

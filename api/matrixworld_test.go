@@ -101,7 +101,7 @@ func newMatrixWorld(t *testing.T) *matrixWorld {
 	t.Cleanup(func() { must.NoError(t, e.Close()) })
 	cluster := leading()
 	cluster.reply = func(context.Context, *fasthttp.Request, *fasthttp.Response) error { return context.DeadlineExceeded }
-	_, err = e.CreateAccount(t.Context(), "feeder")
+	_, err = e.Accounts().Create(t.Context(), "feeder")
 	must.NoError(t, err)
 	w.server, err = New(e, Options{
 		Sources:    []string{"nats://unused.invalid?stream=S&account=feeder"}, // only Serve would connect
@@ -120,7 +120,7 @@ func newMatrixWorld(t *testing.T) *matrixWorld {
 	w.inbox = &tenant{key: w.shop.key, ids: map[string]string{"{app}": w.shop.ids["{inbox}"]}}
 	w.neighbor = &tenant{key: w.shop.key, ids: maps.Clone(w.shop.ids)}
 	w.neighbor.ids["{poller}"] = w.post(w.shop.key, "/api/v1/app/"+w.shop.ids["{app}"]+"/endpoint", `{"polling":true}`)["id"]
-	_, err = e.QStashKeys(t.Context(), engine.OperatorAccount) // the first read creates them
+	_, err = e.Catalog().QStashKeys(t.Context(), engine.OperatorAccount) // the first read creates them
 	must.NoError(t, err)
 	w.call(caller{token: adminToken}, "PUT", "/v1/signature-format", `{"preset":"github"}`).want(200)
 	created := w.post(adminToken, "/v1/operator-tokens", `{"scope":"read"}`)

@@ -45,7 +45,7 @@ func TestKeyRequestOvertakenByTokenChangeGetsNoKey(t *testing.T) {
 	if err := c.Route.Handle(c); !errors.Is(err, engine.ErrUnauthorized) {
 		t.Errorf("error %v, want unauthorized", err)
 	}
-	if keys, _ := s.engine.Keys(t.Context(), engine.OperatorAccount); len(keys) != 0 {
+	if keys := s.engine.Accounts().Keys(engine.OperatorAccount); len(keys) != 0 {
 		t.Errorf("keys %+v, want none", keys)
 	}
 }

@@ -95,7 +95,7 @@ func TestBatchRefusesOnlyItsBadMessages(t *testing.T) {
 	trust := func(on bool) {
 		a, err := s.engine.AuthenticateKey([]byte(key))
 		must.NoError(t, err)
-		_, err = s.engine.ChangeAccount(t.Context(), a.Account, engine.AccountChange{Trusted: &on})
+		_, err = s.engine.Accounts().Change(t.Context(), a.Account, engine.AccountChange{Trusted: &on})
 		must.NoError(t, err)
 	}
 	trust(true)

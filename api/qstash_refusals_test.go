@@ -53,7 +53,7 @@ func TestRefusalsInAnAcceptedRequestAreLoggedAndACondition(t *testing.T) {
 	s.do("POST", "/v2/topics/g/endpoints", key, `{"endpoints":[{"url":"`+url+`"},{"url":"https://a.example.com/"}]}`).want(200)
 	owner, err := s.engine.Authenticate([]byte(key))
 	must.NoError(t, err)
-	_, err = s.engine.ChangeAccount(t.Context(), owner, engine.AccountChange{Trusted: new(false)})
+	_, err = s.engine.Accounts().Change(t.Context(), owner, engine.AccountChange{Trusted: new(false)})
 	must.NoError(t, err)
 	conditions := func() *response { return s.do("GET", "/v1/conditions", key, "") }
 	good := `{"destination":"` + url + `"}`

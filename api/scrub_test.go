@@ -27,9 +27,9 @@ func TestSlowScrubDelaysNoResponseHead(t *testing.T) {
 		}))
 	})
 	s.scrubWait = 20 * time.Millisecond
-	a, err := s.engine.CreateAccount(t.Context(), "gone")
+	a, err := s.engine.Accounts().Create(t.Context(), "gone")
 	if err == nil {
-		err = s.engine.DeleteAccount(t.Context(), a.Account.ID)
+		err = s.engine.Accounts().Delete(t.Context(), a.Account.ID)
 	}
 	index, prepareErr := s.engine.PrepareScrub(t.Context())
 	if err != nil || prepareErr != nil {

@@ -20,7 +20,7 @@ func downStream(t testing.TB, account string) string {
 // startWithRefusals starts a server whose source S has three refused requests.
 func startWithRefusals(t testing.TB) (s *testServer, key string) {
 	s = startServer(t, Options{Sources: []string{downStream(t, "feeder"), "wrong"}}, nil)
-	made, err := s.engine.CreateAccount(t.Context(), "feeder")
+	made, err := s.engine.Accounts().Create(t.Context(), "feeder")
 	must.NoError(t, err)
 	for n := range uint64(3) {
 		id := fmt.Sprintf("S/%020d/1", n+1)

@@ -74,10 +74,10 @@ func TestOrganizationMayHaveAnyNameWithThePrefix(t *testing.T) {
 			s.do("GET", shopPath, token, "").wantParts(200, `"name":"`+org+`"`)
 		}
 	}
-	accounts, _, err := s.engine.ListAccounts(t.Context(), 0, 100)
+	accounts, _ := s.engine.Accounts().List(0, 100)
 	i := slices.IndexFunc(accounts, func(a engine.Account) bool { return a.Name == "org_default" })
-	if err != nil || i < 0 {
-		t.Fatalf("no account has the organization's name: %v, %v", accounts, err)
+	if i < 0 {
+		t.Fatalf("no account has the organization's name: %v", accounts)
 	}
 	id := accounts[i].ID.String()
 	s.do("PATCH", "/v1/accounts/"+id, adminToken, `{"name":"renamed"}`).want(200)
@@ -136,9 +136,9 @@ func TestOrganizationGetsATrustedAccount(t *testing.T) {
 	token := s.do("POST", "/v1/svix/token", adminToken, "").want(200)["token"].(string)
 	for range 2 { // the second time, the cached account has been deleted
 		s.do("POST", "/api/v1/app", token, `{"name":"a","uid":"a"}`).want(201)
-		accounts, _, err := s.engine.ListAccounts(t.Context(), 0, 10)
-		if err != nil || len(accounts) != 1 || !accounts[0].Trusted {
-			t.Fatalf("accounts %+v, error %v", accounts, err)
+		accounts, _ := s.engine.Accounts().List(0, 10)
+		if len(accounts) != 1 || !accounts[0].Trusted {
+			t.Fatalf("accounts %+v", accounts)
 		}
 		id := accounts[0].ID.String()
 		s.do("POST", "/v1/svix/token", adminToken, `{"account_id":"`+id+`"}`).wantParts(200, defaultOrgID)

@@ -38,12 +38,12 @@ func TestVerifyDomainHidesNameServerAddress(t *testing.T) {
 		o.Transport = tr
 		e := openEngine(t, o)
 		a := newAccount(t, e)
-		if _, _, err := e.AddDomain(t.Context(), a, "your-app.com"); err != nil {
+		if _, _, err := e.Accounts().AddDomain(t.Context(), a, "your-app.com"); err != nil {
 			t.Fatal(err)
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), timeout)
 		defer cancel()
-		_, err = e.VerifyDomain(ctx, a, "your-app.com")
+		_, err = e.Accounts().VerifyDomain(ctx, a, "your-app.com")
 		var pending *DomainPendingError
 		if !errors.As(err, &pending) {
 			t.Fatalf("verify: %v", err)
@@ -75,14 +75,14 @@ func TestKeyTextIsInNoFile(t *testing.T) {
 			var texts, prefixes []string
 			var leaves AccountID
 			for range 3 {
-				made, err := e.CreateAccount(ctx, "test")
+				made, err := e.Accounts().Create(ctx, "test")
 				if err != nil {
 					t.Fatal(err)
 				}
 				leaves = made.Account.ID
 				texts = append(texts, made.APIKey)
 				for n := range 2 {
-					k, text, err := e.CreateKey(ctx, leaves)
+					k, text, err := e.Accounts().CreateKey(ctx, leaves, KeyOptions{})
 					if err != nil {
 						t.Fatal(err)
 					}
@@ -91,13 +91,13 @@ func TestKeyTextIsInNoFile(t *testing.T) {
 						t.Fatal(err)
 					}
 					if n == 1 {
-						if err := e.RevokeKey(ctx, leaves, k.ID); err != nil {
+						if err := e.Accounts().RevokeKey(ctx, leaves, k.ID); err != nil {
 							t.Fatal(err)
 						}
 					}
 				}
 			}
-			if err := e.DeleteAccount(ctx, leaves); err != nil {
+			if err := e.Accounts().Delete(ctx, leaves); err != nil {
 				t.Fatal(err)
 			}
 			var secrets []string
@@ -121,9 +121,9 @@ func TestKeyTextIsInNoFile(t *testing.T) {
 
 func lastUsed(t testing.TB, e *Engine, a AccountID) time.Time {
 	t.Helper()
-	keys, err := e.Keys(context.Background(), a)
-	if err != nil || len(keys) != 1 {
-		t.Fatalf("%d keys, %v", len(keys), err)
+	keys := e.Accounts().Keys(a)
+	if len(keys) != 1 {
+		t.Fatalf("%d keys", len(keys))
 	}
 	return keys[0].LastUsed
 }
@@ -139,7 +139,7 @@ func TestLastUseIsKeptOverARestart(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	made, err := e.CreateAccount(context.Background(), "test")
+	made, err := e.Accounts().Create(context.Background(), "test")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -237,7 +237,7 @@ func TestRotationOverlaps(t *testing.T) {
 	e := openEngine(t, o)
 	ctx := context.Background()
 	a := newAccount(t, e)
-	old, err := e.SigningSecret(ctx, a)
+	old, err := e.Accounts().SigningSecret(a)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -254,11 +254,11 @@ func TestRotationOverlaps(t *testing.T) {
 		}
 	}
 	accepted("before, the old one", old, true)
-	r, err := e.RotateSigningSecret(ctx, a, overlap)
+	r, err := e.Accounts().RotateSigningSecret(ctx, a, overlap)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if shown, err := e.SigningSecret(ctx, a); err != nil || shown != r.SigningSecret || shown == old {
+	if shown, err := e.Accounts().SigningSecret(a); err != nil || shown != r.SigningSecret || shown == old {
 		t.Errorf("the secret shown is not the new one: %v", err)
 	}
 	if in := r.PreviousExpireAt.Sub(clock.now()); in > overlap || in < overlap-time.Minute {
@@ -271,30 +271,30 @@ func TestRotationOverlaps(t *testing.T) {
 	accepted("after the overlap, the new one", r.SigningSecret, true)
 
 	leaked := r.SigningSecret
-	if r, err = e.RotateSigningSecret(ctx, a, 0); err != nil {
+	if r, err = e.Accounts().RotateSigningSecret(ctx, a, 0); err != nil {
 		t.Fatal(err)
 	}
 	accepted("a leaked one", leaked, false)
 	accepted("the one after it", r.SigningSecret, true)
-	if owner, err := e.Account(ctx, a); err != nil || len(owner.Secrets) != 1 {
+	if owner, err := e.Accounts().Get(a); err != nil || len(owner.Secrets) != 1 {
 		t.Errorf("%d secrets are kept, %v", len(owner.Secrets), err)
 	}
 
 	for _, secret := range []string{old, old, r.SigningSecret, old} {
-		if _, err := e.SetSigningSecret(ctx, a, secret, overlap); err != nil {
+		if _, err := e.Accounts().SetSigningSecret(ctx, a, secret, overlap); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if owner, err := e.Account(ctx, a); err != nil || len(owner.Secrets) != 2 {
+	if owner, err := e.Accounts().Get(a); err != nil || len(owner.Secrets) != 2 {
 		t.Errorf("two secrets that were set in turn are %d, %v", len(owner.Secrets), err)
 	}
 	accepted("the one that a set has replaced", r.SigningSecret, true)
-	if _, err := e.SetSigningSecret(ctx, a, old, 0); err != nil {
+	if _, err := e.Accounts().SetSigningSecret(ctx, a, old, 0); err != nil {
 		t.Fatal(err)
 	}
 	accepted("the one that was set", old, true)
 	accepted("the replaced one, after a set without overlap", r.SigningSecret, false)
-	if _, err := e.SetSigningSecret(ctx, a, "whsec_short", 0); err == nil {
+	if _, err := e.Accounts().SetSigningSecret(ctx, a, "whsec_short", 0); err == nil {
 		t.Error("a short secret was set")
 	}
 }
@@ -307,20 +307,20 @@ func TestRotationIsBounded(t *testing.T) {
 	ctx := context.Background()
 	a := newAccount(t, e)
 	for n := 1; n < account.MaxSecrets; n++ {
-		if _, err := e.RotateSigningSecret(ctx, a, time.Hour); err != nil {
+		if _, err := e.Accounts().RotateSigningSecret(ctx, a, time.Hour); err != nil {
 			t.Fatalf("rotation %d: %v", n, err)
 		}
 	}
-	if _, err := e.RotateSigningSecret(ctx, a, time.Hour); !errors.Is(err, ErrTooMany) {
+	if _, err := e.Accounts().RotateSigningSecret(ctx, a, time.Hour); !errors.Is(err, ErrTooMany) {
 		t.Errorf("a fifth live secret: %v", err)
 	}
-	if _, err := e.RotateSigningSecret(ctx, a, 0); err != nil {
+	if _, err := e.Accounts().RotateSigningSecret(ctx, a, 0); err != nil {
 		t.Errorf("without overlap: %v", err)
 	}
-	if owner, _ := e.Account(ctx, a); len(owner.Secrets) != 1 {
+	if owner, _ := e.Accounts().Get(a); len(owner.Secrets) != 1 {
 		t.Errorf("a rotation without overlap leaves %d secrets", len(owner.Secrets))
 	}
-	if _, err := e.RotateSigningSecret(ctx, a+1, 0); !errors.Is(err, ErrNotFound) {
+	if _, err := e.Accounts().RotateSigningSecret(ctx, a+1, 0); !errors.Is(err, ErrNotFound) {
 		t.Errorf("unknown account: %v", err)
 	}
 }
@@ -337,16 +337,16 @@ func TestRotationSurvivesACrash(t *testing.T) {
 	}
 	ctx := context.Background()
 	a := newAccount(t, e)
-	if _, err := e.RotateSigningSecret(ctx, a, time.Hour); err != nil {
+	if _, err := e.Accounts().RotateSigningSecret(ctx, a, time.Hour); err != nil {
 		t.Fatal(err)
 	}
-	want, _ := e.Account(ctx, a)
+	want, _ := e.Accounts().Get(a)
 	o.FS = fs.CrashClone(vfs.CrashCloneCfg{})
 	if err := e.Close(); err != nil {
 		t.Fatal(err)
 	}
 	e = openEngine(t, o)
-	got, err := e.Account(ctx, a)
+	got, err := e.Accounts().Get(a)
 	if err != nil || len(want.Secrets) != 2 || !slices.Equal(got.Secrets, want.Secrets) {
 		t.Errorf("after the crash there are %d secrets, before there were %d: %v", len(got.Secrets), len(want.Secrets), err)
 	}
@@ -354,7 +354,7 @@ func TestRotationSurvivesACrash(t *testing.T) {
 
 func suspend(t testing.TB, e *Engine, a AccountID, suspended bool) {
 	t.Helper()
-	got, err := e.ChangeAccount(context.Background(), a, AccountChange{Suspended: &suspended})
+	got, err := e.Accounts().Change(context.Background(), a, AccountChange{Suspended: &suspended})
 	if err != nil || got.Suspended != suspended {
 		t.Fatalf("suspended %t: %+v, %v", suspended, got, err)
 	}
@@ -405,10 +405,10 @@ func TestSuspensionPausesAttempts(t *testing.T) {
 	if _, err := e.Send(ctx, a, sendTo(target, "refused")); !errors.Is(err, ErrSuspended) {
 		t.Errorf("a send of a suspended account: %v", err)
 	}
-	if _, _, err := e.CreateKey(ctx, a); err != nil {
+	if _, _, err := e.Accounts().CreateKey(ctx, a, KeyOptions{}); err != nil {
 		t.Errorf("a key for a suspended account: %v", err)
 	}
-	if page, err := e.Deliveries(ctx, a, Filter{}, DeliveryID{}, 10); err != nil || len(page.Deliveries) != 2 {
+	if page, err := e.Deliveries().List(a, Filter{}, DeliveryID{}, 10); err != nil || len(page.Deliveries) != 2 {
 		t.Errorf("a suspended account reads %d deliveries: %v", len(page.Deliveries), err)
 	}
 	clock.set(2 * time.Hour)
@@ -461,7 +461,7 @@ func TestRateLimitOfAnAccount(t *testing.T) {
 	limited := func(rate int) AccountID {
 		t.Helper()
 		a := newAccount(t, e)
-		if got, err := e.ChangeAccount(ctx, a, AccountChange{RatePerMinute: &rate}); err != nil || got.RatePerMinute != rate {
+		if got, err := e.Accounts().Change(ctx, a, AccountChange{RatePerMinute: &rate}); err != nil || got.RatePerMinute != rate {
 			t.Fatalf("rate %d: %+v, %v", rate, got, err)
 		}
 		return a
@@ -479,7 +479,7 @@ func TestRateLimitOfAnAccount(t *testing.T) {
 		t.Errorf("by the default again %d sends pass, want 1", n)
 	}
 	for _, rate := range []int{NoRateLimit - 1, MaxRatePerMinute + 1} {
-		if _, err := e.ChangeAccount(ctx, newAccount(t, e), AccountChange{RatePerMinute: &rate}); err == nil {
+		if _, err := e.Accounts().Change(ctx, newAccount(t, e), AccountChange{RatePerMinute: &rate}); err == nil {
 			t.Errorf("a rate of %d is accepted", rate)
 		}
 	}
@@ -492,11 +492,11 @@ func TestLastUseIsOneEntryAnHour(t *testing.T) {
 	o := wholeLog(t)
 	o.Now = clock.now
 	e := openEngine(t, o)
-	made, err := e.CreateAccount(context.Background(), "test")
+	made, err := e.Accounts().Create(context.Background(), "test")
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, second, err := e.CreateKey(context.Background(), made.Account.ID)
+	_, second, err := e.Accounts().CreateKey(context.Background(), made.Account.ID, KeyOptions{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -523,8 +523,8 @@ func TestLastUseIsOneEntryAnHour(t *testing.T) {
 	if n, touched := entries()-before, countLogged(t, e, command.KindTouchKeys); n != 1 || touched != 1 {
 		t.Errorf("an hour of requests put %d entries into the log, want 1", n)
 	}
-	keys, err := e.Keys(context.Background(), made.Account.ID)
-	if err != nil || len(keys) != 2 || keys[0].LastUsed.IsZero() || keys[1].LastUsed.IsZero() {
-		t.Errorf("%+v, %v", keys, err)
+	keys := e.Accounts().Keys(made.Account.ID)
+	if len(keys) != 2 || keys[0].LastUsed.IsZero() || keys[1].LastUsed.IsZero() {
+		t.Errorf("%+v", keys)
 	}
 }

@@ -38,7 +38,7 @@ func (c *company) addBystanders() {
 	c.submit(works, func(s *Send) { s.Labels, s.NotBefore = []string{"bystander"}, tomorrow })
 	c.submit(fails, func(s *Send) { s.Labels, s.Flow.Key = []string{"bystander"}, "other" })
 	letPass(time.Millisecond) // for its first attempt
-	_, err := c.e.StartChange(c.t.Context(), c.a, Filter{Label: "bystander"}, &Change{NextAttemptAt: tomorrow}, 0)
+	_, err := c.e.Jobs().StartChange(c.t.Context(), c.a, Filter{Label: "bystander"}, &Change{NextAttemptAt: tomorrow}, 0)
 	c.check(err)
 	letPass(time.Second)
 }
@@ -46,13 +46,13 @@ func (c *company) addBystanders() {
 // checkAdvice fails if a command in a text selects a bystander. It returns how many deliveries they select.
 func (c *company) checkAdvice(text string) (selected int) {
 	for _, command := range bulkCommand.FindAllStringSubmatch(text, -1) {
-		page, err := c.e.Deliveries(c.t.Context(), c.a, filterOf(c.t, command[1]), DeliveryID{}, 100)
+		page, err := c.e.Deliveries().List(c.a, filterOf(c.t, command[1]), DeliveryID{}, 100)
 		c.check(err)
 		selected += len(page.Deliveries)
 
 		f := filterOf(c.t, command[1])
 		f.Label = "bystander"
-		if n, err := c.e.CountMatching(c.t.Context(), c.a, JobCancel, f); n > 0 || err != nil {
+		if n, err := c.e.Jobs().CountMatching(c.t.Context(), c.a, JobCancel, f); n > 0 || err != nil {
 			c.t.Errorf("%s selects %d bystanders: %v", command[0], n, err)
 		}
 	}

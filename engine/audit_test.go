@@ -39,12 +39,12 @@ func wantActions(t testing.TB, e *Engine, want ...audit.Action) {
 func TestEveryPrefixOfLogHasChangeAndEntryOrNeither(t *testing.T) {
 	t.Parallel()
 	e, ctx := openEngine(t, wholeLog(t)), asAdmin(t, "")
-	created, err := e.CreateAccount(ctx, "a")
+	created, err := e.Accounts().Create(ctx, "a")
 	succeeds(t)(err)
 	a := created.Account.ID
-	succeeds(t)(e.AddDomain(ctx, a, "example.com"))
-	succeeds(t)(e.CreateKey(ctx, a))
-	succeeds(t)(e.DeleteAccount(ctx, a))
+	succeeds(t)(e.Accounts().AddDomain(ctx, a, "example.com"))
+	succeeds(t)(e.Accounts().CreateKey(ctx, a, KeyOptions{}))
+	succeeds(t)(e.Accounts().Delete(ctx, a))
 
 	st, err := state.Open("state", state.Options{FS: vfs.NewMem(), CacheBytes: 1 << 20, MemTableBytes: 256 << 10, Logger: quiet})
 	succeeds(t)(err)
@@ -75,7 +75,7 @@ func TestTrailIsBackedUpAndErasedWithItsAccount(t *testing.T) {
 	s.opts.Keyring = newKeyring(t, newKeyLine(t, "k1"))
 	s.e = openEngine(t, s.opts)
 	mark := marker.New()
-	created, err := s.e.CreateAccount(asAdmin(t, mark), "a")
+	created, err := s.e.Accounts().Create(asAdmin(t, mark), "a")
 	s.check(err)
 
 	restored := &shop{t: t, opts: testOptions(t, vfs.NewMem())}
@@ -87,7 +87,7 @@ func TestTrailIsBackedUpAndErasedWithItsAccount(t *testing.T) {
 		t.Fatal("no file has the entry")
 	}
 
-	s.check(s.e.DeleteAccount(asAdmin(t, ""), created.Account.ID))
+	s.check(s.e.Accounts().Delete(asAdmin(t, ""), created.Account.ID))
 	wantActions(t, s.e, audit.AccountDeleted)
 	s.scrub()
 	if s.verify(); len(s.filesWith(mark)) > 0 {
@@ -101,16 +101,16 @@ func TestFullDiskRecordsRevocationAndDeletion(t *testing.T) {
 	fs := &disk{FS: vfs.NewMem(), total: 1 << 30}
 	fs.free.Store(fs.total)
 	e, ctx := openEngine(t, testOptions(t, fs)), asAdmin(t, "")
-	created, err := e.CreateAccount(ctx, "a")
+	created, err := e.Accounts().Create(ctx, "a")
 	succeeds(t)(err)
 	a := created.Account.ID
 	fs.free.Store(0)
 	if e.space.Check(e.state()); e.Ready() == nil {
 		t.Fatal("the disk is not full")
 	}
-	succeeds(t)(e.RevokeKey(ctx, a, e.state().Directory().Keys(a)[0].ID))
+	succeeds(t)(e.Accounts().RevokeKey(ctx, a, e.state().Directory().Keys(a)[0].ID))
 	wantActions(t, e, audit.AccountCreated, audit.KeyRevoked)
-	succeeds(t)(e.DeleteAccount(ctx, a))
+	succeeds(t)(e.Accounts().Delete(ctx, a))
 	wantActions(t, e, audit.AccountDeleted)
 }
 
@@ -119,8 +119,8 @@ func TestNewAdminTokenIsAuditedWithWhatItRevokes(t *testing.T) {
 	o := testOptions(t, vfs.NewMem())
 	o.AdminToken = new("first")
 	e := openEngine(t, o)
-	succeeds(t)(e.CreateOperatorToken(t.Context(), KeyOptions{Scope: account.ScopeRead}))
-	succeeds(t)(e.SetOperatorSecrets(t.Context(), "second", ""))
+	succeeds(t)(e.Accounts().CreateOperatorToken(t.Context(), KeyOptions{Scope: account.ScopeRead}))
+	succeeds(t)(e.Accounts().SetOperatorSecrets(t.Context(), "second", ""))
 	wantActions(t, e, audit.AccountCreated, audit.OperatorTokenCreated, audit.OperatorTokenRevoked, audit.AdminTokenReplaced)
 }
 
@@ -130,7 +130,7 @@ func TestClockAheadExpiresNoAuditEntry(t *testing.T) {
 		s := &shop{t: t, opts: testOptions(t, vfs.NewMem())}
 		s.opts.Now, s.opts.RetainAudit = s.clock.now, oneDay
 		s.e = openEngine(t, s.opts)
-		succeeds(t)(s.e.CreateAccount(asAdmin(t, ""), "a"))
+		succeeds(t)(s.e.Accounts().Create(asAdmin(t, ""), "a"))
 		s.skip(10 * oneDay)
 		letPass(10 * time.Minute)
 		wantActions(t, s.e, audit.AccountCreated)

@@ -14,7 +14,9 @@ import (
 	"github.com/harepost/harepost/engine/backup"
 	"github.com/harepost/harepost/engine/internal/objects/catalog"
 	"github.com/harepost/harepost/engine/internal/upkeep/erasure"
+	"github.com/harepost/harepost/engine/internal/upkeep/lineagestore"
 	"github.com/harepost/harepost/engine/state"
+	"github.com/harepost/harepost/internal/lineage"
 )
 
 // backupDir is the staging directory of a backup, inside the engine's directory.
@@ -74,12 +76,6 @@ func (e *Engine) Backup(ctx context.Context) (*Backup, error) {
 		return nil, errors.Join(fmt.Errorf("engine: backup: %w", err), b.Close())
 	}
 	return b, nil
-}
-
-// StoreID returns the identity of the engine's data, which all nodes of a cluster and all later backups
-// have. The first call creates it. Its errors include [ErrNotLeader].
-func (e *Engine) StoreID(ctx context.Context) (string, error) {
-	return e.catalog.EnsureStoreID(ctx)
 }
 
 // stage scrubs the state and copies it. The scrub also moves the state past the log entries with
@@ -288,3 +284,6 @@ func (e *Engine) resumeTruncation() {
 		e.release(0, low)
 	}
 }
+
+// StoredLineage returns the lineage in a state that no engine has open.
+func StoredLineage(st *state.State) (lineage.Lineage, error) { return lineagestore.Stored(st) }

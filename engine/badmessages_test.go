@@ -88,7 +88,7 @@ func (s *pickyShop) post(n, status int) {
 
 func (s *pickyShop) destinations(state DestinationState) []Destination {
 	s.t.Helper()
-	list, _, err := s.e.Destinations(s.t.Context(), s.a, DestinationQuery{State: state, Limit: 10})
+	list, _, err := s.e.Destinations().List(s.a, DestinationQuery{State: state, Limit: 10})
 	s.check(err)
 	return list
 }
@@ -99,7 +99,7 @@ func (s *pickyShop) configure(c DestinationChange) {
 	if s.endpoint != (fanout.ID{}) {
 		ref = DestinationRef{FlowKey: fanout.EndpointPrefix.Format(s.endpoint)}
 	}
-	_, err := s.e.ChangeDestinations(s.t.Context(), s.a, ref, c)
+	_, err := s.e.Destinations().Change(s.t.Context(), s.a, ref, c)
 	s.check(err)
 }
 
@@ -127,7 +127,7 @@ func TestGoodDeliveryPassesBadOnes(t *testing.T) {
 			s.post(1, 200)
 			other := sendTo(s.target, "200") // another URL of the same host moves the good one to disk
 			other.Target.URI = "/other"
-			_, err := s.e.ChangeDestinations(t.Context(), s.a, DestinationRef{Scheme: "http", Host: s.target.Host, Port: s.target.Port, Path: "/other"}, DestinationChange{Paused: new(true)})
+			_, err := s.e.Destinations().Change(t.Context(), s.a, DestinationRef{Scheme: "http", Host: s.target.Host, Port: s.target.Port, Path: "/other"}, DestinationChange{Paused: new(true)})
 			s.check(err)
 			for range 2 * s.opts.State.InMemoryDeliveries {
 				_, err := s.e.Send(t.Context(), s.a, other)

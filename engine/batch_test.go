@@ -123,7 +123,7 @@ func TestBatchIsRefusedWhenLogQueueIsFull(t *testing.T) {
 			t.Fatalf("send %d: %+v", i, r)
 		}
 	}
-	if page, err := e.Deliveries(context.Background(), a, Filter{}, DeliveryID{}, 10); err != nil || len(page.Deliveries) != 0 {
+	if page, err := e.Deliveries().List(a, Filter{}, DeliveryID{}, 10); err != nil || len(page.Deliveries) != 0 {
 		t.Errorf("%d deliveries, %v", len(page.Deliveries), err)
 	}
 	for i, r := range sendBatch(e, a, sends[:5]...) {

@@ -28,7 +28,7 @@ func (s *shop) customer() context.Context { return WithCustomer(s.t.Context(), s
 
 func (s *shop) startCustomersTask(kind fanout.SelectionKind, ep fanout.ID) JobID {
 	s.t.Helper()
-	j, err := s.e.Tasks().Start(s.customer(), s.a, fanout.Selection{Kind: kind, App: s.app, Endpoint: ep})
+	j, err := s.e.Jobs().Tasks().Start(s.customer(), s.a, fanout.Selection{Kind: kind, App: s.app, Endpoint: ep})
 	s.check(err)
 	return j.ID
 }
@@ -38,11 +38,11 @@ func (s *shop) awaitThrottle(id JobID) Job {
 	s.t.Helper()
 	elapse(time.Minute)
 	s.drain()
-	j, err := s.e.Tasks().Get(s.a, s.app, fanout.TaskID(s.job(id).CreatedAt, uint64(id)))
+	j, err := s.e.Jobs().Tasks().Get(s.a, s.app, fanout.TaskID(s.job(id).CreatedAt, uint64(id)))
 	if err != nil || j.Status != JobRunning || !j.Throttled {
 		s.t.Fatalf("the task does not wait for its budget: %+v, %v", j, err)
 	}
-	if listed, err := s.e.Jobs(s.t.Context(), s.a); err != nil || !s.job(id).Throttled || !slices.Contains(listed, j) {
+	if listed, err := s.e.Jobs().List(s.a); err != nil || !s.job(id).Throttled || !slices.Contains(listed, j) {
 		s.t.Errorf("the company does not see that the task waits: %+v, %v", listed, err)
 	}
 	return j
@@ -141,7 +141,7 @@ func TestCustomersRecoveryFinishesAlthoughItsBudgetIsSpent(t *testing.T) {
 				first := s.startCustomersTask(fanout.Failed, ep)
 				s.awaitThrottle(first)
 				for range 20 { // these must not spend the part for requests
-					_, err := s.e.CancelJob(t.Context(), s.a, s.startCustomersTask(fanout.Failed, ep))
+					_, err := s.e.Jobs().CancelJob(t.Context(), s.a, s.startCustomersTask(fanout.Failed, ep))
 					s.check(err)
 				}
 				s.startCustomersTask(fanout.Failed, ep)
@@ -338,7 +338,7 @@ func TestCustomersTasksLeaveTheCompanyItsOwn(t *testing.T) {
 		for range 100 {
 			s.startCustomersTask(fanout.Missing, ep)
 		}
-		if _, err := s.e.Tasks().Start(s.customer(), s.a, fanout.Selection{Kind: fanout.Failed, App: s.app, Endpoint: ep}); !errors.Is(err, ErrTooMany) {
+		if _, err := s.e.Jobs().Tasks().Start(s.customer(), s.a, fanout.Selection{Kind: fanout.Failed, App: s.app, Endpoint: ep}); !errors.Is(err, ErrTooMany) {
 			t.Errorf("the customer's 101st task: %v", err)
 		}
 		if j, err := s.tryTask(fanout.Failed, ep); err != nil || j.Queued {

@@ -148,7 +148,7 @@ func (s *callbackShop) callbacksOf(id DeliveryID) (callbacks []Delivery, bodies 
 			callbacks, bodies = append(callbacks, d), append(bodies, body)
 		}
 	}
-	page, err := s.e.Deliveries(s.t.Context(), s.a, Filter{CallbackOf: id.String()}, DeliveryID{}, 100)
+	page, err := s.e.Deliveries().List(s.a, Filter{CallbackOf: id.String()}, DeliveryID{}, 100)
 	if s.check(err); len(page.Deliveries) != len(callbacks) {
 		s.t.Errorf("%d callbacks are listed, and the attempts name %d", len(page.Deliveries), len(callbacks))
 	}
@@ -249,7 +249,7 @@ func TestCallbackTargetsPassTheGuardAndTheDomainRules(t *testing.T) {
 		id := s.post("/200", func(send *Send) {
 			send.Target, send.Callback, send.NotBefore = to("example.com").Target, to("example.com"), s.e.Now().Add(time.Minute)
 		})
-		s.check(s.e.DeleteDomain(t.Context(), s.a, "example.com"))
+		s.check(s.e.Accounts().DeleteDomain(t.Context(), s.a, "example.com"))
 		s.after(time.Minute)
 		callbacks, bodies := s.callbacksOf(id)
 		if len(callbacks) != 2 || callbacks[0].Status != StatusRejected || callbacks[1].Status != StatusDelivered || bodies[1].Status != "rejected" {
@@ -287,7 +287,7 @@ func TestCallbackIsCreatedOnceThroughDuplicatesAndPowerCuts(t *testing.T) {
 func TestLastAttemptThatAChangeOvertakesIsReportedAsRetrying(t *testing.T) {
 	simulateCallbacks(t, nil, func(t *testing.T, s *callbackShop) {
 		id := s.post("/500/0/held", func(send *Send) { send.Callback.EachAttempt, send.Policy.MaxAttempts = true, 1 })
-		succeeds(t)(s.e.Change(t.Context(), s.a, id, &Change{Target: s.at(1, "/200")}))
+		succeeds(t)(s.e.Jobs().Change(t.Context(), s.a, id, &Change{Target: s.at(1, "/200")}))
 		s.egress.release()
 		s.after(time.Second)
 		s.wantReports(id, "retrying 1 retrying 500", "ended 2 delivered 200")
@@ -458,7 +458,7 @@ func TestReplayCancelsTheCallbacksOfTheFailureThatItUndoes(t *testing.T) {
 		gone := post("/500", unchanged)
 		orphans := callbackIDs(gone)
 		replay(gone)
-		purged, err := s.e.ControlDeliveries(t.Context(), s.a, JobPurge, []DeliveryID{gone})
+		purged, err := s.e.Jobs().Control(t.Context(), s.a, JobPurge, []DeliveryID{gone})
 		s.check(err)
 		must.Equal(t, "purged jobs", len(purged), 1)
 		want("the callbacks of a purged job", replay(orphans...), "delivered delivered")

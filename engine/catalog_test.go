@@ -130,9 +130,9 @@ func TestCatalogRacesCreateOneObject(t *testing.T) {
 		})
 	}
 	wg.Wait()
-	page, err := c.Apps(ctx, e.Accounts()[0], fanout.Cursor[fanout.ID]{Limit: 250})
-	if err != nil || len(e.Accounts()) != 1 || len(page.Items) != 2*rounds || created.Load() != rounds {
-		t.Errorf("%d accounts, %d applications, %d endpoints, %v", len(e.Accounts()), len(page.Items), created.Load(), err)
+	page, err := c.Apps(ctx, e.Accounts().IDs()[0], fanout.Cursor[fanout.ID]{Limit: 250})
+	if err != nil || len(e.Accounts().IDs()) != 1 || len(page.Items) != 2*rounds || created.Load() != rounds {
+		t.Errorf("%d accounts, %d applications, %d endpoints, %v", len(e.Accounts().IDs()), len(page.Items), created.Load(), err)
 	}
 	for _, app := range page.Items {
 		if app.Rate != racers {
@@ -261,7 +261,7 @@ func TestDeletedAccountLosesItsCatalog(t *testing.T) {
 		addCatalogEndpoint(t, e, owner, "shop", fanout.Endpoint{Rate: 1})
 		succeeds(t)(c.Subscribers(owner, "shop"))
 	}
-	succeeds(t)(e.DeleteAccount(ctx, a))
+	succeeds(t)(e.Accounts().Delete(ctx, a))
 	if _, err := c.Subscribers(a, "shop"); !errors.Is(err, fanout.ErrNotFound) {
 		t.Errorf("read after the deletion: %v", err)
 	}
@@ -285,22 +285,22 @@ func TestEndpointRateLimitsItsLane(t *testing.T) {
 	addCatalogEndpoint(t, e, a, "shop", fanout.Endpoint{Rate: 1})
 	ep := addCatalogEndpoint(t, e, a, "shop", fanout.Endpoint{Rate: 5})
 	ref := DestinationRef{FlowKey: fanout.EndpointPrefix.Format(ep.ID)}
-	ok(e.ChangeDestinations(ctx, a, ref, DestinationChange{Paused: new(true)}))
+	ok(e.Destinations().Change(ctx, a, ref, DestinationChange{Paused: new(true)}))
 	s := sendTo(receiver(t, func(http.ResponseWriter, *http.Request) {}), "keeps the lane in the scheduler")
 	s.Flow.Key = ref.FlowKey
 	ok(e.Send(ctx, a, s))
 	want := func(rate float64) {
 		t.Helper()
 		v, _ := e.dispatcher().Inspector().Lane(state.Lane{Account: a, Destination: delivery.FlowDestination(ref.FlowKey)})
-		shown, err := e.DestinationsOf(ctx, a, ref)
+		shown, err := e.Destinations().Matching(a, ref)
 		if err != nil || v.Limits.Rate != rate || !v.Limits.Paused || shown[0].Rate != rate {
 			t.Errorf("limits %+v, shown as %+v, %v, want a pause and the rate %g", v.Limits, shown, err, rate)
 		}
 	}
 	want(5)
-	ok(e.ChangeDestinations(ctx, a, ref, DestinationChange{Rate: new(2.0)}))
+	ok(e.Destinations().Change(ctx, a, ref, DestinationChange{Rate: new(2.0)}))
 	want(2)
-	ok(e.ChangeDestinations(ctx, a, ref, DestinationChange{Rate: new(9.0)}))
+	ok(e.Destinations().Change(ctx, a, ref, DestinationChange{Rate: new(9.0)}))
 	closeEngine(t, e)
 	e = openEngine(t, o)
 	want(5)
@@ -419,7 +419,7 @@ func TestDeclaredKindIsSealedBackedUpCheckedAndErased(t *testing.T) {
 	}
 	dumpState(t, e) // reports a record of an unknown kind
 
-	succeeds(t)(e.DeleteAccount(ctx, a))
+	succeeds(t)(e.Accounts().Delete(ctx, a))
 	awaitCondition(t, "the sweep", func() bool { return !e.state().Directory().IsDeleted(a) })
 	if _, err := passwords.Get(a, ""); !errors.Is(err, ErrNotFound) {
 		t.Errorf("read after the deletion: %v", err)

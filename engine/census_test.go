@@ -133,7 +133,7 @@ func TestScheduleIsFailingWhileItsRunsDoNotArrive(t *testing.T) {
 		failing := func() float64 { letPass(2 * countTime); return p.metric("harepost_schedules_failing") }
 		verifyByHand(t, p.e, p.a, "127.0.0.1")
 		p.put("hourly", "@hourly")
-		must.NoError(t, p.e.DeleteDomain(t.Context(), p.a, "127.0.0.1"))
+		must.NoError(t, p.e.Accounts().DeleteDomain(t.Context(), p.a, "127.0.0.1"))
 		must.Equal(t, "after a run was given up", failing(), 1)
 		verifyByHand(t, p.e, p.a, "127.0.0.1")
 		p.stepTo("2027-01-01 10:00Z")

@@ -92,7 +92,7 @@ func delayedByADay(s *Send) { s.NotBefore = time.Now().Add(24 * time.Hour) }
 
 func (s *changeScene) change(id DeliveryID, c Change) {
 	s.t.Helper()
-	_, err := s.e.Change(s.t.Context(), s.a, id, &c)
+	_, err := s.e.Jobs().Change(s.t.Context(), s.a, id, &c)
 	must.NoError(s.t, err)
 }
 
@@ -172,7 +172,7 @@ func TestChangeWhileARecordIsOnItsWay(t *testing.T) {
 			id := s.send(nil)
 			s.expect(1, 0).status <- status
 			synctest.Wait()
-			_, err := s.e.Change(t.Context(), s.a, id, &Change{Target: s.new, NextAttemptAt: time.Now(), Replay: replay})
+			_, err := s.e.Jobs().Change(t.Context(), s.a, id, &Change{Target: s.new, NextAttemptAt: time.Now(), Replay: replay})
 			return id, err
 		}
 		for _, status := range []int{500, 410} {
@@ -215,7 +215,7 @@ func TestRunNowProbesAnOpenBreakerButRespectsAPause(t *testing.T) {
 		s.change(id, Change{NextAttemptAt: time.Now()})
 		s.expect(1, 0).status <- 503 // the probe was 3 s away
 
-		_, err := s.e.ChangeDestinations(t.Context(), s.a, DestinationRef{Scheme: "http", Host: "localhost", Port: 1}, DestinationChange{Paused: new(true)})
+		_, err := s.e.Destinations().Change(t.Context(), s.a, DestinationRef{Scheme: "http", Host: "localhost", Port: 1}, DestinationChange{Paused: new(true)})
 		must.NoError(t, err)
 		time.Sleep(time.Second)
 		s.change(id, Change{NextAttemptAt: time.Now()})
@@ -240,14 +240,14 @@ func TestChangeJobResumesAfterARestartAndKeepsTheOrder(t *testing.T) {
 		s.send(func(send *Send) { send.Target = targetOf(t, "http://localhost:3/hook"); delayedByADay(send) })
 
 		c := Change{From: targetOf(t, "http://localhost:1"), Target: targetOf(t, "http://localhost:2"), Replay: true}
-		n, err := s.e.CountChanges(t.Context(), s.a, Filter{}, &c)
+		n, err := s.e.Jobs().CountChanges(t.Context(), s.a, Filter{}, &c)
 		if err != nil || n.Matched != 7 || n.Skipped != 1 || !strings.Contains(n.Reason, "Cookie") {
 			t.Errorf("the dry run finds %+v, %v; want 7, and one to skip for its cookie", n, err)
 		}
-		j, err := s.e.StartChange(t.Context(), s.a, Filter{}, &c, 1)
+		j, err := s.e.Jobs().StartChange(t.Context(), s.a, Filter{}, &c, 1)
 		must.NoError(t, err)
 		time.Sleep(2500 * time.Millisecond)
-		if j, _ = s.e.Job(t.Context(), s.a, j.ID); j.Done != 2 || j.Skipped != 1 {
+		if j, _ = s.e.Jobs().Get(s.a, j.ID); j.Done != 2 || j.Skipped != 1 {
 			t.Errorf("at one a second, the job is %+v after 2.5 s", j)
 		}
 		closeEngine(t, s.e)
@@ -274,11 +274,11 @@ func TestChangedHeadersAreNowhereInClearText(t *testing.T) {
 		s.e = openEngine(t, s.o)
 		one := s.send(func(s *Send) { s.Headers = []Header{{Name: "X-Mark", Value: markHeader}}; delayedByADay(s) })
 		c := Change{SetHeaders: []Header{{Name: "X-One", Value: markBody}}}
-		if _, err := s.e.Change(t.Context(), s.a, unsealed, &c); !isRefusedChange(err) {
+		if _, err := s.e.Jobs().Change(t.Context(), s.a, unsealed, &c); !isRefusedChange(err) {
 			t.Errorf("a delivery from before encryption gets new headers: %v", err)
 		}
 		s.change(one, c)
-		j, err := s.e.StartChange(t.Context(), s.a, Filter{}, &Change{SetHeaders: []Header{{Name: "X-All", Value: markBody}}, NextAttemptAt: time.Now()}, 0)
+		j, err := s.e.Jobs().StartChange(t.Context(), s.a, Filter{}, &Change{SetHeaders: []Header{{Name: "X-All", Value: markBody}}, NextAttemptAt: time.Now()}, 0)
 		must.NoError(t, err)
 		r := s.expect(1, 0)
 		r.status <- 200
@@ -300,7 +300,7 @@ func TestOnlySmallChangesPassWhileStorageIsFull(t *testing.T) {
 		s.e = openEngine(t, s.o)
 		awaitSpace(t, "the limit is noticed", func() bool { return s.e.Ready() != nil })
 		large := Change{SetHeaders: []Header{{Name: "X-A", Value: strings.Repeat("x", 300)}}}
-		if _, err := s.e.Change(t.Context(), s.a, id, &large); !errors.Is(err, ErrStorageFull) {
+		if _, err := s.e.Jobs().Change(t.Context(), s.a, id, &large); !errors.Is(err, ErrStorageFull) {
 			t.Errorf("a large header: %v", err)
 		}
 		s.change(id, Change{Target: s.new, NextAttemptAt: time.Now()})
@@ -344,7 +344,7 @@ func TestJobThatKeepsRetriesCountsItsResults(t *testing.T) {
 		c.send("/a", 2, nil)
 		planned := c.delivery(msg, ep).NextAttemptAt
 		try := func() job.Attempts {
-			j, err := c.e.StartChange(c.t.Context(), c.a, Filter{}, &Change{NextAttemptAt: time.Now(), KeepRetries: true}, 0)
+			j, err := c.e.Jobs().StartChange(c.t.Context(), c.a, Filter{}, &Change{NextAttemptAt: time.Now(), KeepRetries: true}, 0)
 			c.check(err)
 			letPass(5 * time.Second)
 			return *c.job(j.ID).Attempts
@@ -369,7 +369,7 @@ func TestRunThatKeepsRetriesSendsNothingUnsubscribed(t *testing.T) {
 		letPass(time.Second)
 		c.reply("/a", nil)
 		c.changeEndpoint(ep, func(e *fanout.Endpoint) { e.Channels = []string{"other"} })
-		_, err := c.e.Change(c.t.Context(), c.a, c.delivery(msg, ep).ID, &Change{NextAttemptAt: time.Now(), KeepRetries: true})
+		_, err := c.e.Jobs().Change(c.t.Context(), c.a, c.delivery(msg, ep).ID, &Change{NextAttemptAt: time.Now(), KeepRetries: true})
 		c.check(err)
 		letPass(time.Second)
 		must.Equal(c.t, "the status after the run", c.delivery(msg, ep).Status, StatusRetrying)

@@ -49,6 +49,17 @@ func (e *Engine) newBoard() *condition.Board {
 	return b
 }
 
+// AwaitViews returns when every view shows what any view showed before the call. A commit reaches
+// the views one after another, and the conditions in the metrics follow periodically. It is for
+// tests, and must not run concurrently with Close.
+func (e *Engine) AwaitViews() {
+	if e.core.Err() != nil {
+		return // the views no longer change
+	}
+	_ = e.commits.between(func() error { return nil }) // fails only if the engine has
+	e.conditions.Watch()
+}
+
 // watchedConditions returns the list that the leader has last read.
 func (e *Engine) watchedConditions() []condition.Condition {
 	watched, _ := e.conditions.Watched()

@@ -60,7 +60,7 @@ func TestDamagedStateFileFailsOnlyItsReads(t *testing.T) {
 		request func(*Engine, AccountID, DeliveryID) error
 	}{
 		"list": {space: 'd', request: func(e *Engine, a AccountID, _ DeliveryID) error {
-			_, err := e.Deliveries(ctx, a, Filter{}, DeliveryID{}, 10)
+			_, err := e.Deliveries().List(a, Filter{}, DeliveryID{}, 10)
 			return err
 		}},
 		"repeated send": {space: 'i', request: func(e *Engine, a AccountID, _ DeliveryID) error {
@@ -97,7 +97,7 @@ func TestDamagedStateFileFailsOnlyItsReads(t *testing.T) {
 				}
 			}
 			if c.sweep {
-				if err := e.DeleteAccount(ctx, a); err != nil {
+				if err := e.Accounts().Delete(ctx, a); err != nil {
 					t.Fatal(err)
 				}
 			}
@@ -134,7 +134,7 @@ func TestAccountWithDamagedBodiesIsDeletedAndTheServerStartsAgain(t *testing.T) 
 	damageTables(t, o.FS, 'b')
 
 	e = openEngine(t, o)
-	if err := e.DeleteAccount(t.Context(), a); err != nil {
+	if err := e.Accounts().Delete(t.Context(), a); err != nil {
 		t.Fatal(err)
 	}
 	awaitCondition(t, "the sweep", func() bool { return !e.state().Directory().IsDeleted(a) })

@@ -26,7 +26,7 @@ func awaitSweep(t testing.TB, e *Engine, a AccountID) {
 	if err := e.core.Propose(context.Background(), 1, command.AppendSweepAccount(nil, a, 1)); err != nil {
 		t.Fatal(err)
 	}
-	page, err := e.Deliveries(context.Background(), a, Filter{}, DeliveryID{}, 10)
+	page, err := e.Deliveries().List(a, Filter{}, DeliveryID{}, 10)
 	if err != nil || len(page.Deliveries) != 0 {
 		t.Errorf("%d deliveries are left: %v", len(page.Deliveries), err)
 	}
@@ -99,49 +99,49 @@ func TestDeleteAccountRemovesOnlyItsData(t *testing.T) {
 	o := testOptions(t, vfs.NewMem())
 	e := openEngine(t, o)
 	ctx := context.Background()
-	made, err := e.CreateAccount(ctx, "leaves")
+	made, err := e.Accounts().Create(ctx, "leaves")
 	if err != nil {
 		t.Fatal(err)
 	}
 	a, neighbour := made.Account.ID, newAccount(t, e)
 	for _, id := range []AccountID{a, neighbour} {
-		if _, _, err := e.AddDomain(ctx, id, "your-app.com"); err != nil {
+		if _, _, err := e.Accounts().AddDomain(ctx, id, "your-app.com"); err != nil {
 			t.Fatal(err)
 		}
 		populate(t, e, id, target)
 		<-hanging // the attempt is in flight
 	}
-	if err := e.DeleteAccount(ctx, a); err != nil {
+	if err := e.Accounts().Delete(ctx, a); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := e.Authenticate([]byte(made.APIKey)); !errors.Is(err, ErrUnauthorized) {
 		t.Errorf("its key: %v", err)
 	}
-	if _, err := e.Account(ctx, a); !errors.Is(err, ErrNotFound) {
+	if _, err := e.Accounts().Get(a); !errors.Is(err, ErrNotFound) {
 		t.Errorf("the account: %v", err)
 	}
-	if accounts, next, err := e.ListAccounts(ctx, 0, 10); err != nil || len(accounts) != 1 || accounts[0].ID != neighbour || next != 0 {
-		t.Errorf("listed: %+v, next %s, %v", accounts, next, err)
+	if accounts, next := e.Accounts().List(0, 10); len(accounts) != 1 || accounts[0].ID != neighbour || next != 0 {
+		t.Errorf("listed: %+v, next %s", accounts, next)
 	}
-	if _, err := e.SigningSecret(ctx, a); !errors.Is(err, ErrNotFound) {
+	if _, err := e.Accounts().SigningSecret(a); !errors.Is(err, ErrNotFound) {
 		t.Errorf("its secret: %v", err)
 	}
-	if _, err := e.Domain(ctx, a, "your-app.com"); !errors.Is(err, ErrNotFound) {
+	if _, err := e.Accounts().Domain(a, "your-app.com"); !errors.Is(err, ErrNotFound) {
 		t.Errorf("its domain: %v", err)
 	}
 	if _, err := e.Send(ctx, a, sendTo(target, "x")); !errors.Is(err, ErrUnauthorized) {
 		t.Errorf("a send: %v", err)
 	}
-	if _, _, err := e.CreateKey(ctx, a); !errors.Is(err, ErrNotFound) {
+	if _, _, err := e.Accounts().CreateKey(ctx, a, KeyOptions{}); !errors.Is(err, ErrNotFound) {
 		t.Errorf("a new key: %v", err)
 	}
-	if err := e.DeleteAccount(ctx, a); !errors.Is(err, ErrNotFound) {
+	if err := e.Accounts().Delete(ctx, a); !errors.Is(err, ErrNotFound) {
 		t.Errorf("deleted twice: %v", err)
 	}
 	close(release) // the attempt in flight outlives the account
 	awaitSweep(t, e, a)
 	awaitCondition(t, "the neighbour's attempt in flight to be used up", func() bool { return e.state().Pending() == 40 })
-	if page, err := e.Deliveries(ctx, neighbour, Filter{}, DeliveryID{}, 100); err != nil || len(page.Deliveries) != 43 {
+	if page, err := e.Deliveries().List(neighbour, Filter{}, DeliveryID{}, 100); err != nil || len(page.Deliveries) != 43 {
 		t.Errorf("the neighbour has %d deliveries, want 43: %v", len(page.Deliveries), err)
 	}
 	if err := e.Close(); err != nil {
@@ -158,7 +158,7 @@ func TestSendLosesTheRaceWithADeletion(t *testing.T) {
 	e := openEngine(t, testOptions(t, vfs.NewMem()))
 	ctx := context.Background()
 	a := newAccount(t, e)
-	if err := e.DeleteAccount(ctx, a); err != nil {
+	if err := e.Accounts().Delete(ctx, a); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := e.accept(a, sendTo(target, "x"), nil, time.Now(), walTerm); !errors.Is(err, ErrUnauthorized) {
@@ -197,7 +197,7 @@ func TestDeletionSurvivesPowerCuts(t *testing.T) {
 		a, neighbour := newAccount(t, e), newAccount(t, e)
 		populate(t, e, a, target)
 		populate(t, e, neighbour, target)
-		if err := e.DeleteAccount(ctx, a); err != nil {
+		if err := e.Accounts().Delete(ctx, a); err != nil {
 			t.Fatal(err)
 		}
 		if rng.IntN(2) == 0 {
@@ -214,7 +214,7 @@ func TestDeletionSurvivesPowerCuts(t *testing.T) {
 			t.Fatalf("run %d: %v", run, err)
 		}
 		awaitSweep(t, again, a)
-		if page, err := again.Deliveries(ctx, neighbour, Filter{}, DeliveryID{}, 100); err != nil || len(page.Deliveries) != 43 {
+		if page, err := again.Deliveries().List(neighbour, Filter{}, DeliveryID{}, 100); err != nil || len(page.Deliveries) != 43 {
 			t.Errorf("run %d: the neighbour has %d deliveries, want 43: %v", run, len(page.Deliveries), err)
 		}
 		if err := again.Close(); err != nil {
@@ -238,7 +238,7 @@ func TestAccountsShareNothing(t *testing.T) {
 	ids := make(map[DeliveryID]bool)
 	for range 3 {
 		a := newAccount(t, e)
-		if _, created, err := e.AddDomain(ctx, a, "your-app.com"); err != nil || !created {
+		if _, created, err := e.Accounts().AddDomain(ctx, a, "your-app.com"); err != nil || !created {
 			t.Errorf("the domain already existed: %v", err)
 		}
 		s := sendTo(target, "x")
@@ -259,16 +259,15 @@ func TestAccountsShareNothing(t *testing.T) {
 func TestListAccountsByPages(t *testing.T) {
 	t.Parallel()
 	e := openEngine(t, testOptions(t, vfs.NewMem()))
-	ctx := context.Background()
 	want := make(map[AccountID]bool)
 	for range 11 {
 		want[newAccount(t, e)] = true
 	}
 	var after, last AccountID
 	for pages := 1; ; pages++ {
-		accounts, next, err := e.ListAccounts(ctx, after, 4)
-		if err != nil || len(accounts) > 4 {
-			t.Fatalf("page %d: %d accounts, %v", pages, len(accounts), err)
+		accounts, next := e.Accounts().List(after, 4)
+		if len(accounts) > 4 {
+			t.Fatalf("page %d: %d accounts", pages, len(accounts))
 		}
 		for _, a := range accounts {
 			if a.ID <= last || !want[a.ID] {
@@ -291,12 +290,12 @@ func TestRevokedKeyIsRefusedImmediately(t *testing.T) {
 	t.Parallel()
 	e := openEngine(t, testOptions(t, vfs.NewMem()))
 	ctx := context.Background()
-	made, err := e.CreateAccount(ctx, "test")
+	made, err := e.Accounts().Create(ctx, "test")
 	if err != nil {
 		t.Fatal(err)
 	}
 	a := made.Account.ID
-	k, text, err := e.CreateKey(ctx, a)
+	k, text, err := e.Accounts().CreateKey(ctx, a, KeyOptions{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -310,7 +309,7 @@ func TestRevokedKeyIsRefusedImmediately(t *testing.T) {
 	if err := errors.Join(authenticates(text), authenticates(made.APIKey)); err != nil {
 		t.Fatal(err)
 	}
-	if err := e.RevokeKey(ctx, a, k.ID); err != nil {
+	if err := e.Accounts().RevokeKey(ctx, a, k.ID); err != nil {
 		t.Fatal(err)
 	}
 	if err := authenticates(text); !errors.Is(err, ErrUnauthorized) {
@@ -319,7 +318,7 @@ func TestRevokedKeyIsRefusedImmediately(t *testing.T) {
 	if err := authenticates(made.APIKey); err != nil {
 		t.Errorf("the other key: %v", err)
 	}
-	if err := e.RevokeKey(ctx, a, k.ID); !errors.Is(err, ErrNotFound) {
+	if err := e.Accounts().RevokeKey(ctx, a, k.ID); !errors.Is(err, ErrNotFound) {
 		t.Errorf("revoked twice: %v", err)
 	}
 }
@@ -339,18 +338,18 @@ func TestDeletionEndsJobs(t *testing.T) {
 		}
 		await(t, e, a, r.ID)
 	}
-	j, err := e.StartJob(ctx, a, JobReplay, Filter{}, 1)
+	j, err := e.Jobs().Start(ctx, a, JobReplay, Filter{}, 1)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := e.DeleteAccount(ctx, a); err != nil {
+	if err := e.Accounts().Delete(ctx, a); err != nil {
 		t.Fatal(err)
 	}
 	awaitSweep(t, e, a)
-	if _, err := e.Job(ctx, a, j.ID); !errors.Is(err, ErrNotFound) {
+	if _, err := e.Jobs().Get(a, j.ID); !errors.Is(err, ErrNotFound) {
 		t.Errorf("its job: %v", err)
 	}
-	if _, err := e.StartJob(ctx, a, JobReplay, Filter{}, 0); !errors.Is(err, ErrUnauthorized) {
+	if _, err := e.Jobs().Start(ctx, a, JobReplay, Filter{}, 0); !errors.Is(err, ErrUnauthorized) {
 		t.Errorf("a job for an account that is deleted: %v", err)
 	}
 	if n, running := e.state().Pending(), e.state().CountRunningJobs(); n != 0 || running != 0 {
@@ -384,7 +383,7 @@ func TestSuspendedAccountReplaysNothing(t *testing.T) {
 	if _, err := e.Replay(ctx, a, r.ID); !errors.Is(err, ErrSuspended) {
 		t.Errorf("a replay: %v", err)
 	}
-	if _, err := e.StartJob(ctx, a, JobReplay, Filter{}, 0); !errors.Is(err, ErrSuspended) {
+	if _, err := e.Jobs().Start(ctx, a, JobReplay, Filter{}, 0); !errors.Is(err, ErrSuspended) {
 		t.Errorf("a bulk replay: %v", err)
 	}
 	if d, err := e.Cancel(ctx, a, later.ID); err != nil || d.Status != StatusCanceled {
@@ -401,7 +400,7 @@ func TestASendOfASweptAccountIsNotWritten(t *testing.T) {
 	defer closeEngine(t, e)
 	a := newAccount(t, e)
 	s := sendTo(receiver(t, func(http.ResponseWriter, *http.Request) {}), "a very secret payload")
-	if err := errors.Join(e.admit(a), e.DeleteAccount(context.Background(), a)); err != nil {
+	if err := errors.Join(e.admit(a), e.Accounts().Delete(context.Background(), a)); err != nil {
 		t.Fatal(err)
 	}
 	awaitSweep(t, e, a)

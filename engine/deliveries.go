@@ -11,13 +11,7 @@ type ReadOptions = reads.ReadOptions
 
 // Delivery returns a delivery, or ErrNotFound. A delivery is visible as soon as its Send returns.
 func (e *Engine) Delivery(_ context.Context, a AccountID, id DeliveryID, o ReadOptions) (Delivery, error) {
-	return e.reads.Delivery(a, id, o)
-}
-
-// Deliveries returns a page of an account's deliveries, newest first. The page starts after the
-// given id, or at the newest delivery if after is zero.
-func (e *Engine) Deliveries(_ context.Context, a AccountID, f Filter, after DeliveryID, limit int) (Page, error) {
-	return e.reads.Deliveries(a, f, after, limit)
+	return e.reads.Get(a, id, o)
 }
 
 // The result of Failures.
@@ -25,12 +19,6 @@ type (
 	FailurePage  = reads.FailurePage
 	FailureGroup = reads.FailureGroup
 )
-
-// Failures groups an account's retrying deliveries and dead letters by destination, cause and
-// response status. Like Deliveries, it examines a bounded number, starting after the given id.
-func (e *Engine) Failures(_ context.Context, a AccountID, f Filter, after DeliveryID) (FailurePage, error) {
-	return e.reads.Failures(a, f, after)
-}
 
 // Replay queues a finished delivery again. It keeps its id and attempt numbering, gets a new retry
 // budget, and no longer expires. Errors: ErrNotFound, ErrPending, ErrPayloadGone, ErrSuspended.

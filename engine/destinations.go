@@ -1,8 +1,6 @@
 package engine
 
 import (
-	"context"
-
 	"github.com/harepost/harepost/engine/internal/delivery/destinations"
 	"github.com/harepost/harepost/engine/lane"
 	"github.com/harepost/harepost/scheduler"
@@ -66,29 +64,5 @@ type DestinationRef = destinations.DestinationRef
 // A DestinationChange describes an update of settings. Nil fields are left unchanged.
 type DestinationChange = destinations.DestinationChange
 
-// Destinations returns a page of an account's destinations. next is q.After for the next page, or 0
-// on the last page. With AllAccounts, q.AfterAccount is the account of the last destination. A
-// destination is listed while it has pending deliveries or settings, and for a while after its last
-// attempt.
-func (e *Engine) Destinations(_ context.Context, a AccountID, q DestinationQuery) (page []Destination, next uint64, err error) {
-	return e.destinations.Destinations(a, q)
-}
-
 // MaxInFlight returns the server's limit on concurrent attempts, including slow jobs.
 func (e *Engine) MaxInFlight() int { return e.opts.MaxInFlight + e.opts.MaxLongInFlight }
-
-// DestinationsOf returns the known destinations that match ref, sorted by name. It returns
-// ErrNotFound if there are none.
-func (e *Engine) DestinationsOf(_ context.Context, a AccountID, ref DestinationRef) ([]Destination, error) {
-	return e.destinations.DestinationsOf(a, ref)
-}
-
-// ChangeDestinations updates the destinations that match ref and returns them. If no destination
-// matches, it creates one. The scheme then defaults to https, or http for port 80, and the port
-// defaults to the scheme's standard port.
-//
-// It returns ErrTooMany at the limit of settings, ErrUnauthorized for a deleted account, an
-// [*UpgradeError] for a quota that a node cannot read, or the error of the commit.
-func (e *Engine) ChangeDestinations(ctx context.Context, a AccountID, ref DestinationRef, c DestinationChange) ([]Destination, error) {
-	return e.destinations.ChangeDestinations(ctx, a, ref, c)
-}

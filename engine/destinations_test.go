@@ -33,7 +33,7 @@ func TestSettingsSurviveARestart(t *testing.T) {
 	asked := make(chan struct{}, 10)
 	target := receiver(t, func(http.ResponseWriter, *http.Request) { asked <- struct{}{} })
 	yes, no, rate := true, false, 2000.0
-	if _, err := e.ChangeDestinations(ctx, a, refTo(target), DestinationChange{Paused: &yes, Rate: &rate}); err != nil {
+	if _, err := e.Destinations().Change(ctx, a, refTo(target), DestinationChange{Paused: &yes, Rate: &rate}); err != nil {
 		t.Fatal(err)
 	}
 	r, err := e.Send(ctx, a, sendTo(target, "x"))
@@ -42,7 +42,7 @@ func TestSettingsSurviveARestart(t *testing.T) {
 	}
 	check := func() {
 		t.Helper()
-		list, err := e.DestinationsOf(ctx, a, refTo(target))
+		list, err := e.Destinations().Matching(a, refTo(target))
 		if err != nil || len(list) != 1 {
 			t.Fatalf("%v, %v", list, err)
 		}
@@ -64,7 +64,7 @@ func TestSettingsSurviveARestart(t *testing.T) {
 	if len(asked) > 0 {
 		t.Error("an attempt was made of a paused destination")
 	}
-	if _, err := e.ChangeDestinations(ctx, a, refTo(target), DestinationChange{Paused: &no}); err != nil {
+	if _, err := e.Destinations().Change(ctx, a, refTo(target), DestinationChange{Paused: &no}); err != nil {
 		t.Fatal(err)
 	}
 	if d := await(t, e, a, r.ID); d.Status != StatusDelivered || d.WaitingFor != "" {
@@ -80,16 +80,16 @@ func TestSettingsEndWithTheirAccount(t *testing.T) {
 	ctx := context.Background()
 	yes := true
 	ref := DestinationRef{FlowKey: "k"}
-	if _, err := e.ChangeDestinations(ctx, a, ref, DestinationChange{Paused: &yes}); err != nil {
+	if _, err := e.Destinations().Change(ctx, a, ref, DestinationChange{Paused: &yes}); err != nil {
 		t.Fatal(err)
 	}
-	if err := e.DeleteAccount(ctx, a); err != nil {
+	if err := e.Accounts().Delete(ctx, a); err != nil {
 		t.Fatal(err)
 	}
-	if list, err := e.DestinationsOf(ctx, a, ref); err == nil {
+	if list, err := e.Destinations().Matching(a, ref); err == nil {
 		t.Errorf("still there: %+v", list)
 	}
-	if _, err := e.ChangeDestinations(ctx, a, ref, DestinationChange{Paused: &yes}); err != ErrUnauthorized {
+	if _, err := e.Destinations().Change(ctx, a, ref, DestinationChange{Paused: &yes}); err != ErrUnauthorized {
 		t.Errorf("a change: %v, want ErrUnauthorized", err)
 	}
 }
@@ -104,7 +104,7 @@ func TestPendingCountsMemoryAndDisk(t *testing.T) {
 	ctx := context.Background()
 	target := receiver(t, func(http.ResponseWriter, *http.Request) {})
 	yes := true
-	if _, err := e.ChangeDestinations(ctx, a, refTo(target), DestinationChange{Paused: &yes}); err != nil {
+	if _, err := e.Destinations().Change(ctx, a, refTo(target), DestinationChange{Paused: &yes}); err != nil {
 		t.Fatal(err)
 	}
 	sends := make([]*Send, 50)
@@ -117,7 +117,7 @@ func TestPendingCountsMemoryAndDisk(t *testing.T) {
 		}
 	}
 	awaitCondition(t, "50 pending", func() bool {
-		list, err := e.DestinationsOf(ctx, a, refTo(target))
+		list, err := e.Destinations().Matching(a, refTo(target))
 		return err == nil && len(list) == 1 && list[0].Pending == 50
 	})
 	awaitCondition(t, "some of them on disk", func() bool { // sends return before they are written
@@ -136,7 +136,7 @@ func TestMetricsOfLanes(t *testing.T) {
 	const lanes = destinations.TopLanes + 5
 	for i := range lanes {
 		f := Flow{Key: fmt.Sprintf("flow-%02d", i)}
-		if _, err := e.ChangeDestinations(ctx, a, DestinationRef{FlowKey: f.Key}, DestinationChange{Paused: &yes}); err != nil {
+		if _, err := e.Destinations().Change(ctx, a, DestinationRef{FlowKey: f.Key}, DestinationChange{Paused: &yes}); err != nil {
 			t.Fatal(err)
 		}
 		target := Target{URL: "http://127.0.0.1:9/", Scheme: "http", Host: "127.0.0.1", Port: 9, URI: "/"}
@@ -201,7 +201,7 @@ func TestDestinationPagesAreCompleteAndCostTheirSize(t *testing.T) {
 		awaitCondition(t, "the pages have every lane once, in order", func() bool {
 			var got []uint64
 			for q := (DestinationQuery{Limit: limit}); ; {
-				page, next, err := e.Destinations(t.Context(), a, q)
+				page, next, err := e.Destinations().List(a, q)
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -215,7 +215,7 @@ func TestDestinationPagesAreCompleteAndCostTheirSize(t *testing.T) {
 		})
 	}
 	// Visiting a lane allocates, which measures the work without a clock.
-	if n := testing.AllocsPerRun(100, func() { e.Destinations(t.Context(), a, DestinationQuery{Limit: 10}) }); n > lanes/2 {
+	if n := testing.AllocsPerRun(100, func() { e.Destinations().List(a, DestinationQuery{Limit: 10}) }); n > lanes/2 {
 		t.Errorf("a page of 10 among %d lanes makes %.0f allocations", lanes, n)
 	}
 }
@@ -239,7 +239,7 @@ func TestPausedURLWaitsAloneAndSurvivesARestart(t *testing.T) {
 	ref := refTo(host)
 	ref.Path = "/paused"
 	yes, no := true, false
-	changed, err := e.ChangeDestinations(ctx, a, ref, DestinationChange{Paused: &yes})
+	changed, err := e.Destinations().Change(ctx, a, ref, DestinationChange{Paused: &yes})
 	if err != nil || len(changed) != 1 || !changed[0].Paused || !strings.HasSuffix(changed[0].Name.Text, "/paused") {
 		t.Fatalf("paused: %+v, %v", changed, err)
 	}
@@ -259,7 +259,7 @@ func TestPausedURLWaitsAloneAndSurvivesARestart(t *testing.T) {
 		if d, err := e.Delivery(ctx, a, waiting.ID, ReadOptions{}); err != nil || d.WaitingFor != "paused" || d.HeldBy != "url" {
 			t.Errorf("the delivery waits for %q of its %q, %v; want paused of its url", d.WaitingFor, d.HeldBy, err)
 		}
-		list, _, err := e.Destinations(ctx, a, DestinationQuery{Limit: 10, URLs: true})
+		list, _, err := e.Destinations().List(a, DestinationQuery{Limit: 10, URLs: true})
 		if err != nil || len(list) != 1 || list[0].Paused || list[0].URLs == nil {
 			t.Fatalf("destinations: %+v, %v; want one that is not paused, with its URLs", list, err)
 		}
@@ -279,7 +279,7 @@ func TestPausedURLWaitsAloneAndSurvivesARestart(t *testing.T) {
 	}
 	e = openEngine(t, o)
 	check()
-	if _, err := e.ChangeDestinations(ctx, a, ref, DestinationChange{Paused: &no}); err != nil {
+	if _, err := e.Destinations().Change(ctx, a, ref, DestinationChange{Paused: &no}); err != nil {
 		t.Fatal(err)
 	}
 	if d := await(t, e, a, waiting.ID); d.Status != StatusDelivered {
@@ -294,17 +294,17 @@ func TestPausedURLOfAHostWithoutTrafficIsFound(t *testing.T) {
 	a, ctx := newAccount(t, e), context.Background()
 	yes, no := true, false
 	exact := DestinationRef{Scheme: "http", Host: "a.example.com", Port: 8080, Path: "/hook"}
-	if _, err := e.ChangeDestinations(ctx, a, exact, DestinationChange{Paused: &yes}); err != nil {
+	if _, err := e.Destinations().Change(ctx, a, exact, DestinationChange{Paused: &yes}); err != nil {
 		t.Fatal(err)
 	}
 	short := DestinationRef{Host: exact.Host, Port: exact.Port, Path: exact.Path}
-	if list, err := e.DestinationsOf(ctx, a, short); err != nil || len(list) != 1 || !list[0].Paused {
+	if list, err := e.Destinations().Matching(a, short); err != nil || len(list) != 1 || !list[0].Paused {
 		t.Errorf("found %+v, %v; want the paused URL", list, err)
 	}
-	if _, err := e.ChangeDestinations(ctx, a, short, DestinationChange{Paused: &no}); err != nil {
+	if _, err := e.Destinations().Change(ctx, a, short, DestinationChange{Paused: &no}); err != nil {
 		t.Fatal(err)
 	}
-	if list, err := e.DestinationsOf(ctx, a, exact); err == nil {
+	if list, err := e.Destinations().Matching(a, exact); err == nil {
 		t.Errorf("still set after it was resumed: %+v", list)
 	}
 }
@@ -336,7 +336,7 @@ func TestFailingURLOfFlowDoesNotDelayOthers(t *testing.T) {
 		send("/bad")
 	}
 	awaitCondition(t, "the breaker of /bad is open", func() bool {
-		list, err := e.DestinationsOf(ctx, a, DestinationRef{FlowKey: "tenant", URLs: true})
+		list, err := e.Destinations().Matching(a, DestinationRef{FlowKey: "tenant", URLs: true})
 		return err == nil && len(list) == 1 && len(list[0].URLs.List) == 1 && list[0].URLs.List[0].Breaker == BreakerOpen
 	})
 	if d := await(t, e, a, send("/good")); d.Status != StatusDelivered || len(d.Attempts) != 1 {

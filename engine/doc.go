@@ -14,8 +14,10 @@
 //
 // This package implements the acceptance of sends, the commits, startup, shutdown and backups. Steps
 // 4 and 5 are in internal/delivery/dispatch, for sends and messages alike. The other features are
-// services in the internal directory, which wiring.go connects. Callers reach the services through
-// methods of the Engine, or through the small facade types in doors.go, such as [Catalog].
+// services in the internal directory, which wiring.go connects. Each has one accessor, such
+// as [Engine.Catalog].
+//
+// Programs may rely on the names that docs/embedding.md shows. All others may change in any release.
 //
 // # Goroutines
 //

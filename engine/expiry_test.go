@@ -40,7 +40,7 @@ func TestSendExpiresAsSoonAsItsRetryWouldComeTooLate(t *testing.T) {
 		if callbacks, _ := s.callbacksOf(id); !strings.Contains(string(callbacks[2].Body), "failed with http_status") {
 			t.Errorf("the failure callback is %s", callbacks[2].Body)
 		}
-		page, err := s.e.Failures(t.Context(), s.a, Filter{}, DeliveryID{})
+		page, err := s.e.Deliveries().Failures(s.a, Filter{}, DeliveryID{})
 		if s.check(err); len(page.Groups) != 1 || page.Groups[0].Cause != "expired" || page.Groups[0].ExampleError != text {
 			t.Errorf("the failures are %+v", page.Groups)
 		}
@@ -77,7 +77,7 @@ func TestRetryBeyondTheExpiryIsKeptWhereTheExpiryMayNotApply(t *testing.T) {
 		}
 		change := func(id DeliveryID, c Change) {
 			t.Helper()
-			_, err := s.e.Change(t.Context(), s.a, id, &c)
+			_, err := s.e.Jobs().Change(t.Context(), s.a, id, &c)
 			s.check(err)
 			s.after(time.Second)
 		}

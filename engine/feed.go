@@ -1,8 +1,11 @@
 package engine
 
 import (
+	"time"
+
 	"github.com/harepost/harepost/engine/internal/upkeep/shipping"
 	"github.com/harepost/harepost/engine/state"
+	"github.com/harepost/harepost/internal/audit"
 )
 
 // openFeed connects the feed to the log. Half of LogBytes lets the log shrink below that size.
@@ -28,3 +31,7 @@ func (e *Engine) releaseAgain(st *state.State) error {
 	}
 	return err
 }
+
+// DescribeCommand returns when a command was decided, or zero if it does not tell, and the entries
+// that it adds to the audit trail. Their strings alias cmd.
+func DescribeCommand(cmd []byte) (time.Time, []audit.Entry) { return shipping.Describe(cmd) }

@@ -18,7 +18,7 @@ var daily = Flow{Key: "daily", Quota: Quota{Limit: 3, Period: 24 * time.Hour}}
 func awaitUsedUp(t *testing.T, e *Engine, a AccountID, ref DestinationRef, pending int64) (d Destination) {
 	t.Helper()
 	awaitCondition(t, "the quota is used up", func() bool {
-		list, err := e.DestinationsOf(t.Context(), a, ref)
+		list, err := e.Destinations().Matching(a, ref)
 		must.NoError(t, err)
 		d = list[0]
 		return d.QuotaUsed == d.Quota.Limit && d.WaitingFor == "rate" && d.InFlight == 0 && d.Pending == pending
@@ -39,7 +39,7 @@ func TestQuotaIsNotGrantedAgainAfterAPowerCut(t *testing.T) {
 	}
 	j.awaitRunning(t, 2)
 	o.FS = fs.CrashClone(vfs.CrashCloneCfg{})
-	before, err := e.DestinationsOf(t.Context(), a, ref)
+	before, err := e.Destinations().Matching(a, ref)
 	must.NoError(t, errors.Join(err, e.Close()))
 	j.hold.Store(false)
 
@@ -67,7 +67,7 @@ func TestQuotaAndItsResetReachTheNextLeader(t *testing.T) {
 		succeeds(t)(e1.Send(t.Context(), a, inFlow(target, daily)))
 	}
 	awaitUsedUp(t, e1, a, ref, 7)
-	succeeds(t)(e1.ChangeDestinations(t.Context(), a, ref, DestinationChange{ResetQuota: true}))
+	succeeds(t)(e1.Destinations().Change(t.Context(), a, ref, DestinationChange{ResetQuota: true}))
 	awaitUsedUp(t, e1, a, ref, 4)
 	must.NoError(t, e1.Quiesce(t.Context()))
 	m1.follow(t)
@@ -85,7 +85,7 @@ func TestQuotaOfAURLCountsOnlyRequests(t *testing.T) {
 	o := testOptions(t, vfs.NewMem())
 	e := openEngine(t, o)
 	a, ref := newAccount(t, e), DestinationRef{Scheme: "http", Host: target.Host, Port: target.Port, Path: "/hook"}
-	succeeds(t)(e.ChangeDestinations(t.Context(), a, ref, DestinationChange{Quota: &daily.Quota}))
+	succeeds(t)(e.Destinations().Change(t.Context(), a, ref, DestinationChange{Quota: &daily.Quota}))
 	expired := sendTo(target, "x")
 	expired.ExpiresAt = time.Now().Add(-time.Hour)
 	r, err := e.Send(t.Context(), a, expired)
@@ -130,12 +130,12 @@ func TestLongestIdleFlowMakesSpaceForNewOne(t *testing.T) {
 	})
 	must.NoError(t, send(Flow{Key: "second of v1", Parallelism: 1}, false, time.Hour))
 	must.Equal(t, "the limits of the two idle flows", [2]int{setFor(e, a, "of v1").Parallelism, setFor(e, a, "idle").Parallelism}, [2]int{0, 1})
-	_, err := e.ChangeDestinations(t.Context(), a, DestinationRef{FlowKey: "by hand"}, DestinationChange{Rate: new(1.0)})
+	_, err := e.Destinations().Change(t.Context(), a, DestinationRef{FlowKey: "by hand"}, DestinationChange{Rate: new(1.0)})
 	must.NoError(t, err)
 	if err := send(Flow{Key: "one more", Parallelism: 1}, true, 0); !errors.Is(err, ErrTooMany) || setFor(e, a, "idle").Parallelism != 0 {
 		t.Errorf("with no idle flow left: %v; the idle one is %+v", err, setFor(e, a, "idle"))
 	}
-	_, err = e.ChangeDestinations(t.Context(), a, DestinationRef{Host: "example.com"}, DestinationChange{Paused: new(true)})
+	_, err = e.Destinations().Change(t.Context(), a, DestinationRef{Host: "example.com"}, DestinationChange{Paused: new(true)})
 	must.NoError(t, err)
 }
 

@@ -153,3 +153,6 @@ func (e *Engine) measureUsage(st *state.State) error {
 	e.usage.Store(&u)
 	return nil
 }
+
+// IsDiskStalled reports whether a write or a sync of this node's log hangs.
+func (e *Engine) IsDiskStalled() bool { return e.logDisk.isStalled() }

@@ -188,7 +188,7 @@ func TestOneKeyOneDeliveryOverAPowerCut(t *testing.T) {
 				firsts++
 			}
 		}
-		page, err := e.Deliveries(context.Background(), a, Filter{IdempotencyKey: s.IdempotencyKey}, DeliveryID{}, 10)
+		page, err := e.Deliveries().List(a, Filter{IdempotencyKey: s.IdempotencyKey}, DeliveryID{}, 10)
 		if err != nil || len(page.Deliveries) != 1 || page.Deliveries[0].ID != receipts[0].ID {
 			t.Errorf("%d deliveries are listed, %v", len(page.Deliveries), err)
 		}
@@ -254,7 +254,7 @@ func TestPurgeFreesIdempotencyKey(t *testing.T) {
 	}
 	purge := func() {
 		t.Helper()
-		j, err := e.StartJob(ctx, a, JobPurge, Filter{}, 0)
+		j, err := e.Jobs().Start(ctx, a, JobPurge, Filter{}, 0)
 		if err != nil {
 			t.Fatal(err)
 		}

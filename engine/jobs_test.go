@@ -52,7 +52,7 @@ func TestBulkReplayGetsRetries(t *testing.T) {
 				t.Fatalf("%s after %d attempts", d.Status, len(d.Attempts))
 			}
 		}
-		j, err := e.StartJob(ctx, a, JobReplay, Filter{}, 0)
+		j, err := e.Jobs().Start(ctx, a, JobReplay, Filter{}, 0)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -89,10 +89,10 @@ func TestBulkReplayWithoutItsDomainEnds(t *testing.T) {
 	verifyByHand(t, e, a, target.Host)
 	ids := makeDeadLetters(t, e, a, target, 100)
 	before := reached.Load()
-	if err := e.DeleteDomain(ctx, a, target.Host); err != nil {
+	if err := e.Accounts().DeleteDomain(ctx, a, target.Host); err != nil {
 		t.Fatal(err)
 	}
-	j, err := e.StartJob(ctx, a, JobReplay, Filter{}, 0)
+	j, err := e.Jobs().Start(ctx, a, JobReplay, Filter{}, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -200,7 +200,7 @@ func TestJobResumesWhenSpaceIsFreed(t *testing.T) {
 				}
 				e.jobs.Wake()
 				awaitCondition(t, "the job to fail for now", func() bool { _, ok := h.has("a job step failed"); return ok })
-				if now, err := e.Job(ctx, a, j.ID); err != nil || now.Status != JobRunning || now.Done != 0 {
+				if now, err := e.Jobs().Get(a, j.ID); err != nil || now.Status != JobRunning || now.Done != 0 {
 					t.Errorf("while storage is full, the job is %+v, %v", now, err)
 				}
 				c.give(e, a)

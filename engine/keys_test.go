@@ -15,19 +15,19 @@ func TestRestrictedKeyIsNeverTakenForFull(t *testing.T) {
 	t.Parallel()
 	o := testOptions(t, vfs.NewMem())
 	e := openEngine(t, o)
-	made, err := e.CreateAccount(t.Context(), "a")
+	made, err := e.Accounts().Create(t.Context(), "a")
 	if err != nil {
 		t.Fatal(err)
 	}
 	a, end := made.Account.ID, time.Date(9000, 1, 1, 0, 0, 0, 0, time.UTC)
 	var field *fanout.FieldError
-	if _, _, err := e.CreateKeyWith(t.Context(), a, KeyOptions{Scope: account.ScopeBackup}); !errors.As(err, &field) {
+	if _, _, err := e.Accounts().CreateKey(t.Context(), a, KeyOptions{Scope: account.ScopeBackup}); !errors.As(err, &field) {
 		t.Errorf("an account's key for backups: %v", err)
 	}
 	isFull := map[KeyOptions]bool{{Name: "a", ExpiresAt: end}: true, {Scope: account.ScopeRead}: false, {NoPayloads: true}: false}
 	texts := map[KeyOptions]string{}
 	for options := range isFull {
-		if _, texts[options], err = e.CreateKeyWith(t.Context(), a, options); err != nil {
+		if _, texts[options], err = e.Accounts().CreateKey(t.Context(), a, options); err != nil {
 			t.Fatal(err)
 		}
 		e.AuthenticateKey([]byte(texts[options])) // closing then rewrites the key with its last use
@@ -41,8 +41,8 @@ func TestRestrictedKeyIsNeverTakenForFull(t *testing.T) {
 			t.Errorf("%+v: AuthenticateKey = %+v, %v", options, k, err)
 		}
 		_, err := e.Authenticate([]byte(text))
-		if _, _, found := e.FindKey([]byte(text)); found != isFull[options] || errors.Is(err, ErrUnauthorized) == found {
-			t.Errorf("%+v: FindKey = %t, Authenticate = %v", options, found, err)
+		if errors.Is(err, ErrUnauthorized) == isFull[options] {
+			t.Errorf("%+v: Authenticate = %v", options, err)
 		}
 		if _, _, found := e.state().Directory().Authenticate(account.HashKey([]byte(text))); found {
 			t.Errorf("%+v: the directory returns only the ids", options)
@@ -65,17 +65,17 @@ func TestOperatorTokenEndsWithAdminToken(t *testing.T) {
 	o := testOptions(t, vfs.NewMem())
 	o.AdminToken = new("first")
 	e := openEngine(t, o) // without events, and so without the operator's account
-	_, text, err := e.CreateOperatorToken(t.Context(), KeyOptions{Scope: account.ScopeBackup})
+	_, text, err := e.Accounts().CreateOperatorToken(t.Context(), KeyOptions{Scope: account.ScopeBackup})
 	if err != nil {
 		t.Fatal(err)
 	}
 	if k, err := e.AuthenticateKey([]byte(text)); err != nil || !k.Operator {
 		t.Fatalf("AuthenticateKey = %+v, %v", k, err)
 	}
-	if err := e.SetOperatorSecrets(t.Context(), "second", ""); err != nil {
+	if err := e.Accounts().SetOperatorSecrets(t.Context(), "second", ""); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := e.AuthenticateKey([]byte(text)); !errors.Is(err, ErrUnauthorized) || len(e.OperatorTokens()) > 0 {
-		t.Errorf("after the change: %v, and the tokens %+v", err, e.OperatorTokens())
+	if _, err := e.AuthenticateKey([]byte(text)); !errors.Is(err, ErrUnauthorized) || len(e.Accounts().OperatorTokens()) > 0 {
+		t.Errorf("after the change: %v, and the tokens %+v", err, e.Accounts().OperatorTokens())
 	}
 }

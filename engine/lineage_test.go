@@ -117,7 +117,7 @@ func TestServerWithASuccessorSendsNothingUntilItsCheckHasEnded(t *testing.T) {
 	t.Parallel()
 	var egress countingEgress
 	withPlanner(t, "2027-01-01 08:59Z", func(o *Options) { egress.Egress, o.Transport = o.Transport, &egress }, func(t *testing.T, p *planner) {
-		storeID, err := p.e.StoreID(t.Context())
+		storeID, err := p.e.Catalog().EnsureStoreID(t.Context())
 		must.NoError(t, err)
 		p.opts.HasSuccessor = func(id, lineageID string) bool { return id == storeID && lineageID == "" }
 		restartWithDueSend := func() {

@@ -140,7 +140,7 @@ func expired(t testing.TB, e *Engine, a AccountID, target Target, n int) {
 		left -= len(sends)
 	}
 	awaitCondition(t, "all to be dead letters", func() bool {
-		got, err := e.CountMatching(context.Background(), a, JobPurge, Filter{})
+		got, err := e.Jobs().CountMatching(context.Background(), a, JobPurge, Filter{})
 		return err == nil && got == int64(n)
 	})
 }

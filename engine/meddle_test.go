@@ -48,7 +48,7 @@ func (m *meddler) step(ctx context.Context) error {
 		if rng.IntN(2) == 0 {
 			c.Target = m.mix.targets[rng.IntN(len(m.mix.targets))]
 		}
-		if _, err = e.Change(ctx, a, id, &c); isRefusedChange(err) {
+		if _, err = e.Jobs().Change(ctx, a, id, &c); isRefusedChange(err) {
 			return nil
 		}
 	case p < 76:
@@ -57,7 +57,7 @@ func (m *meddler) step(ctx context.Context) error {
 		_, err = e.Replay(ctx, a, id)
 	case p < 92:
 		kind := []JobKind{JobReplay, JobCancel, JobPurge}[rng.IntN(3)]
-		_, err = e.StartJob(ctx, a, kind, Filter{OrderingKey: fmt.Sprint("key-", rng.IntN(4))}, 0)
+		_, err = e.Jobs().Start(ctx, a, kind, Filter{OrderingKey: fmt.Sprint("key-", rng.IntN(4))}, 0)
 	default:
 		err = m.mix.pause(e, a, rng.IntN(20), rng.IntN(2) == 0)
 	}
@@ -152,7 +152,7 @@ func (m *meddler) settle(t *testing.T) {
 	// A dead letter may block an ordering key until it is purged. Failures can slow a destination
 	// down for longer than patience, so the caller simulates the time.
 	poll(t, "nothing pending", 20*time.Millisecond, time.Hour, func() bool {
-		if _, err := e.StartJob(ctx, m.account, JobPurge, Filter{}, 0); err != nil && !errors.Is(err, ErrTooMany) {
+		if _, err := e.Jobs().Start(ctx, m.account, JobPurge, Filter{}, 0); err != nil && !errors.Is(err, ErrTooMany) {
 			t.Fatal(err)
 		}
 		return e.state().Pending() == 0
@@ -160,7 +160,7 @@ func (m *meddler) settle(t *testing.T) {
 	awaitCondition(t, "no job that runs", func() bool { return len(e.state().RunningJobs()) == 0 })
 	verifyState(t, e)
 	awaitCondition(t, "lanes without pending deliveries", func() bool {
-		list, _, err := e.Destinations(ctx, m.account, DestinationQuery{Limit: 100})
+		list, _, err := e.Destinations().List(m.account, DestinationQuery{Limit: 100})
 		for _, d := range list {
 			if d.Pending != 0 || d.InFlight != 0 {
 				return false

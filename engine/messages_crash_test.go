@@ -70,7 +70,7 @@ func TestPowerCutLosesNoMessage(t *testing.T) {
 		if rng.IntN(2) == 0 {
 			s.check(s.e.state().Flush()) // the next start then rebuilds in-memory deliveries
 		}
-		page, err := s.e.Deliveries(t.Context(), s.a, Filter{Status: StatusDelivered}, DeliveryID{}, 500)
+		page, err := s.e.Deliveries().List(s.a, Filter{Status: StatusDelivered}, DeliveryID{}, 500)
 		s.check(err)
 		for _, d := range page.Deliveries {
 			recorded.Store(d.ID.String(), true)

@@ -24,7 +24,7 @@ func TestBlockedMessageAttemptNamesNoAddressOrFlag(t *testing.T) {
 		t.Cleanup(func() { strict.Close() })
 		o.Transport = strict
 	})
-	_, err := s.e.ChangeAccount(t.Context(), s.a, AccountChange{Trusted: new(true)})
+	_, err := s.e.Accounts().Change(t.Context(), s.a, AccountChange{Trusted: new(true)})
 	s.check(err)
 	s.addEndpoint(fanout.Endpoint{Target: box.target})
 	msg := s.create("{}")

@@ -177,7 +177,7 @@ func TestUnfinishedFilterHoldsWhateverHappensBeforeTheAttempt(t *testing.T) {
 			s.changeEndpoint(ep, func(ep *fanout.Endpoint) { ep.Disabled = false })
 		}, []int{1}},
 		"the deliveries are canceled": {func(s *shop, _ fanout.ID, _ *postbox, _ fanout.ID) {
-			_, err := s.e.StartJob(s.t.Context(), s.a, JobCancel, Filter{}, 0)
+			_, err := s.e.Jobs().Start(s.t.Context(), s.a, JobCancel, Filter{}, 0)
 			s.check(err)
 			s.awaitJobs()
 			s.drain()
@@ -226,7 +226,7 @@ func TestRetryNowOfAMissKeepsThePayloadUntilThePlannedAttempt(t *testing.T) {
 		m := fanout.Message{EventType: "order.paid", Payload: []byte(longList(2)), DeliverAt: s.e.Now().Add(10 * time.Hour)}
 		m, _, err := s.e.Messages().Create(t.Context(), s.a, "shop", &m, 0, nil)
 		s.check(err)
-		_, err = s.e.Change(t.Context(), s.a, s.delivery(m.ID, ep).ID, &Change{NextAttemptAt: s.e.Now(), KeepRetries: true})
+		_, err = s.e.Jobs().Change(t.Context(), s.a, s.delivery(m.ID, ep).ID, &Change{NextAttemptAt: s.e.Now(), KeepRetries: true})
 		s.check(err)
 		must.Equal(t, "the status after the miss", s.awaitAttempts(m.ID, ep, 1).Status, StatusRetrying)
 		must.Equal(t, "the status at the endpoint", s.progress(m.ID, ep).Status, fanout.Pending)

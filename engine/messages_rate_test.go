@@ -39,7 +39,7 @@ func TestApplicationRateLimitsEachEndpointWithoutItsOwn(t *testing.T) {
 			}
 		}
 		wantRates("at first", 0, 1, 1, 2)
-		if shown, err := s.e.DestinationsOf(t.Context(), s.a, DestinationRef{FlowKey: fanout.EndpointPrefix.Format(ep)}); err != nil || shown[0].Rate != 1 {
+		if shown, err := s.e.Destinations().Matching(s.a, DestinationRef{FlowKey: fanout.EndpointPrefix.Format(ep)}); err != nil || shown[0].Rate != 1 {
 			t.Errorf("the destination is shown as %+v, %v, want the rate 1", shown, err)
 		}
 		s.restart()

@@ -174,7 +174,7 @@ func TestRetainPayloadDropsPayloadsThatHaveArrivedEverywhere(t *testing.T) {
 	old := command.Message{Account: s.a, ID: s.e.ids.next(time.Now()), App: s.app, ExpiresAt: time.Now().AddDate(0, 0, 90).UnixMilli(), Payload: []byte("{}")}
 	s.check(s.e.core.Propose(t.Context(), s.e.core.Term(), command.AppendMessage(nil, &old)))
 	ids["of 0.2.0"] = fanout.IDOf(old.ID)
-	page, err := s.e.Deliveries(t.Context(), s.a, Filter{Label: fanout.MessagePrefix.Format(ids["canceled"])}, DeliveryID{}, 1)
+	page, err := s.e.Deliveries().List(s.a, Filter{Label: fanout.MessagePrefix.Format(ids["canceled"])}, DeliveryID{}, 1)
 	s.check(err)
 	_, err = s.e.Cancel(t.Context(), s.a, page.Deliveries[0].ID)
 	s.check(err)

@@ -1,7 +1,6 @@
 package engine
 
 import (
-	"context"
 	"fmt"
 	"io"
 	"net/http"
@@ -29,7 +28,7 @@ func blocksLoaded(e *Engine) (n uint64) {
 // It is not parallel, because it counts allocations.
 func TestAScrapeReadsNothing(t *testing.T) {
 	e := openEngine(t, testOptions(t, vfs.NewMem()))
-	a, ctx := newAccount(t, e), context.Background()
+	a := newAccount(t, e)
 	target := receiver(t, func(http.ResponseWriter, *http.Request) {})
 	scrape := func() { e.WriteMetrics(io.Discard) }
 	scrape()
@@ -50,7 +49,7 @@ func TestAScrapeReadsNothing(t *testing.T) {
 		t.Fatal(err)
 	}
 	before := blocksLoaded(e)
-	if _, err := e.Deliveries(ctx, a, Filter{}, DeliveryID{}, 25); err != nil || blocksLoaded(e) == before {
+	if _, err := e.Deliveries().List(a, Filter{}, DeliveryID{}, 25); err != nil || blocksLoaded(e) == before {
 		t.Fatalf("a page loads no blocks: nothing is measured; %v", err)
 	}
 	// Background work after a flush is temporary, so retry until only the scrape is measured.
@@ -81,7 +80,7 @@ func TestDispatchLagGrowsOnlyWhileServerDelaysAttempts(t *testing.T) {
 		}
 	}
 	awaitCondition(t, "lag while the server starts no attempts", func() bool { return !isZero("harepost_dispatch_lag_seconds") })
-	if _, err := e.ChangeDestinations(ctx, a, DestinationRef{FlowKey: "orders"}, DestinationChange{Rate: new(0.1)}); err != nil {
+	if _, err := e.Destinations().Change(ctx, a, DestinationRef{FlowKey: "orders"}, DestinationChange{Rate: new(0.1)}); err != nil {
 		t.Fatal(err)
 	}
 	e.Resume()

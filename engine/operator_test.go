@@ -206,7 +206,7 @@ func TestEventsReportFailingDestination(t *testing.T) {
 		if n := len(w.box.of(eventBreakerOpened)); n != 1 {
 			t.Errorf("the open breaker was reported %d times, want 1", n)
 		}
-		page, err := w.Deliveries(context.Background(), OperatorAccount, Filter{Label: eventFailing}, DeliveryID{}, 10)
+		page, err := w.Deliveries().List(OperatorAccount, Filter{Label: eventFailing}, DeliveryID{}, 10)
 		if err != nil || len(page.Deliveries) != 2 {
 			t.Errorf("%d deliveries of the operator's account have the label, want 2: %v", len(page.Deliveries), err)
 		}
@@ -227,7 +227,7 @@ func TestEventsReportDeadLetters(t *testing.T) {
 		w.sendLagEvents(5)
 		awaitCondition(t, "the operator's own are rejected", func() bool {
 			w.poll()
-			n, err := w.CountMatching(context.Background(), OperatorAccount, JobPurge, Filter{})
+			n, err := w.Jobs().CountMatching(context.Background(), OperatorAccount, JobPurge, Filter{})
 			return err == nil && n == 5
 		})
 		w.box.respond(200)
@@ -275,7 +275,6 @@ func TestEventsAboutEventsAreOnlyLogged(t *testing.T) {
 // one is configured.
 func TestOperatorAccount(t *testing.T) {
 	t.Parallel()
-	ctx := context.Background()
 	o := testOptions(t, vfs.NewMem())
 	target := targetOf(t, "http://127.0.0.1:9/events")
 	open := func(e EventOptions) (secret string) {
@@ -286,20 +285,18 @@ func TestOperatorAccount(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer closeEngine(t, engine)
-		accounts, _, err := engine.ListAccounts(ctx, 0, 10)
-		if err != nil {
-			t.Fatal(err)
-		}
+		accounts, _ := engine.Accounts().List(0, 10)
 		if len(accounts) == 0 {
 			return ""
 		}
 		if a := accounts[0]; len(accounts) > 1 || a.ID != OperatorAccount || a.Name != "operator" {
 			t.Errorf("accounts %+v", accounts)
 		}
-		if keys, err := engine.Keys(ctx, OperatorAccount); err != nil || len(keys) != 0 {
-			t.Errorf("the operator's account has unexpected keys: %v, %v", keys, err)
+		if keys := engine.Accounts().Keys(OperatorAccount); len(keys) != 0 {
+			t.Errorf("the operator's account has unexpected keys: %v", keys)
 		}
-		if secret, err = engine.SigningSecret(ctx, OperatorAccount); err != nil {
+		secret, err = engine.Accounts().SigningSecret(OperatorAccount)
+		if err != nil {
 			t.Fatal(err)
 		}
 		return secret
@@ -353,7 +350,7 @@ func TestOperatorKeysEndWithAdminToken(t *testing.T) {
 	o := testOptions(t, vfs.NewMem())
 	o.Events.Target = new(receiver(t, func(http.ResponseWriter, *http.Request) {}))
 	e := openEngine(t, o)
-	key, text, err := e.CreateKey(t.Context(), OperatorAccount)
+	key, text, err := e.Accounts().CreateKey(t.Context(), OperatorAccount, KeyOptions{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -369,11 +366,11 @@ func TestOperatorKeysEndWithAdminToken(t *testing.T) {
 		}
 	}
 	reopen("data without a fingerprint", new("first"), nil)
-	if keys, _ := e.Keys(t.Context(), OperatorAccount); len(keys) != 1 {
+	if keys := e.Accounts().Keys(OperatorAccount); len(keys) != 1 {
 		t.Errorf("keys %+v, want only the API key", keys)
 	}
 	for _, k := range e.state().Directory().Keys(OperatorAccount) {
-		if k.ID != key.ID && e.RevokeKey(t.Context(), OperatorAccount, k.ID) == nil {
+		if k.ID != key.ID && e.Accounts().RevokeKey(t.Context(), OperatorAccount, k.ID) == nil {
 			t.Error("the fingerprint can be revoked")
 		}
 	}

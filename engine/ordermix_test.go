@@ -83,7 +83,7 @@ func (m *orderMix) pause(e *Engine, a AccountID, i int, paused bool) error {
 	if ref.FlowKey == "" {
 		ref = refTo(m.targets[i%len(m.targets)])
 	}
-	_, err := e.ChangeDestinations(context.Background(), a, ref, DestinationChange{Paused: &paused})
+	_, err := e.Destinations().Change(context.Background(), a, ref, DestinationChange{Paused: &paused})
 	return err
 }
 

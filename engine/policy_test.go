@@ -22,15 +22,15 @@ func TestDefaultPolicySurvivesOtherChangesRestartAndBackup(t *testing.T) {
 	want := Policy{MaxAttempts: 9, Backoff: BackoffFixed, Jitter: JitterNone, BaseDelay: time.Second, MaxDelay: time.Minute, Timeout: 3 * time.Second, RespectRetryAfter: true}
 	want.RetryOn.Add(409)
 	want.RetryOn.Add(499)
-	ok(e.ChangeDefaultPolicy(ctx, a, replacePolicy(&want)))
-	if err := e.ChangeDefaultPolicy(ctx, a, replacePolicy(&Policy{MaxAttempts: -1})); err == nil {
+	ok(e.Accounts().ChangeDefaultPolicy(ctx, a, replacePolicy(&want)))
+	if err := e.Accounts().ChangeDefaultPolicy(ctx, a, replacePolicy(&Policy{MaxAttempts: -1})); err == nil {
 		t.Error("a policy that cannot be stored is accepted")
 	}
-	ok(e.ChangeAccount(ctx, a, AccountChange{Trusted: new(true)}))
-	ok(e.RotateSigningSecret(ctx, a, 0))
+	ok(e.Accounts().Change(ctx, a, AccountChange{Trusted: new(true)}))
+	ok(e.Accounts().RotateSigningSecret(ctx, a, 0))
 	check := func(when string) {
 		t.Helper()
-		if got, err := e.Account(ctx, a); err != nil || got.DefaultPolicy == nil || *got.DefaultPolicy != want || !got.Trusted {
+		if got, err := e.Accounts().Get(a); err != nil || got.DefaultPolicy == nil || *got.DefaultPolicy != want || !got.Trusted {
 			t.Errorf("%s: the policy is %+v, trusted %t, %v", when, got.DefaultPolicy, got.Trusted, err)
 		}
 	}

@@ -184,13 +184,13 @@ func (c *promisedClient) job(e *Engine) error {
 		}
 		ids = append(ids, id)
 	}
-	j, err := e.StartJob(context.Background(), c.account, JobCancel, Filter{Label: name}, 0)
+	j, err := e.Jobs().Start(context.Background(), c.account, JobCancel, Filter{Label: name}, 0)
 	if err != nil {
 		return err
 	}
 	c.promise(name+" finishes", func(e *Engine) error {
 		err := within("its end", func() (bool, error) {
-			now, err := e.Job(context.Background(), c.account, j.ID)
+			now, err := e.Jobs().Get(c.account, j.ID)
 			if err == nil && now.Status == JobDone && now.Done != int64(len(ids)) {
 				err = fmt.Errorf("it ended with %d of %d done", now.Done, len(ids))
 			}
@@ -220,12 +220,12 @@ func (c *promisedClient) purge(e *Engine) error {
 			return err
 		}
 	}
-	j, err := e.StartJob(context.Background(), c.account, JobPurge, Filter{Label: name}, 0)
+	j, err := e.Jobs().Start(context.Background(), c.account, JobPurge, Filter{Label: name}, 0)
 	if err != nil {
 		return err
 	}
 	ended := func(e *Engine) (bool, error) {
-		now, err := e.Job(context.Background(), c.account, j.ID)
+		now, err := e.Jobs().Get(c.account, j.ID)
 		return now.Status == JobDone && now.Done == int64(len(ids)), err
 	}
 	if err := within("the purge", func() (bool, error) { return ended(e) }); err != nil {
@@ -248,7 +248,7 @@ func (c *promisedClient) purge(e *Engine) error {
 // keys promises that a created key authenticates and a revoked key does not.
 func (c *promisedClient) keys(e *Engine) error {
 	name := c.name("key")
-	k, text, err := e.CreateKey(context.Background(), c.account)
+	k, text, err := e.Accounts().CreateKey(context.Background(), c.account, KeyOptions{})
 	if err != nil {
 		return err
 	}
@@ -265,7 +265,7 @@ func (c *promisedClient) keys(e *Engine) error {
 		return nil // this one stays
 	}
 	c.takeBack(name)
-	if err := e.RevokeKey(context.Background(), c.account, k.ID); err != nil {
+	if err := e.Accounts().RevokeKey(context.Background(), c.account, k.ID); err != nil {
 		return err
 	}
 	c.promise(name+" revoked", authenticates(ErrUnauthorized))
@@ -276,12 +276,12 @@ func (c *promisedClient) keys(e *Engine) error {
 func (c *promisedClient) domains(e *Engine) error {
 	name := c.name("domain")
 	domain := fmt.Sprintf("d%d.example", c.serial)
-	if _, _, err := e.AddDomain(context.Background(), c.account, domain); err != nil {
+	if _, _, err := e.Accounts().AddDomain(context.Background(), c.account, domain); err != nil {
 		return err
 	}
 	is := func(want error) func(*Engine) error {
 		return func(e *Engine) error {
-			if _, err := e.Domain(context.Background(), c.account, domain); !errors.Is(err, want) {
+			if _, err := e.Accounts().Domain(c.account, domain); !errors.Is(err, want) {
 				return fmt.Errorf("%s: %v, want %v", domain, err, want)
 			}
 			return nil
@@ -292,7 +292,7 @@ func (c *promisedClient) domains(e *Engine) error {
 		return nil
 	}
 	c.takeBack(name)
-	if err := e.DeleteDomain(context.Background(), c.account, domain); err != nil {
+	if err := e.Accounts().DeleteDomain(context.Background(), c.account, domain); err != nil {
 		return err
 	}
 	c.promise(name+" deleted", is(ErrNotFound))
@@ -303,13 +303,13 @@ func (c *promisedClient) domains(e *Engine) error {
 func (c *promisedClient) rotation(e *Engine) error {
 	name := fmt.Sprint("client ", c.n, " secret")
 	c.takeBack(name)
-	r, err := e.RotateSigningSecret(context.Background(), c.account, 0)
+	r, err := e.Accounts().RotateSigningSecret(context.Background(), c.account, 0)
 	if err != nil {
 		return err
 	}
 	c.promise(name, func(e *Engine) error {
-		s, err := e.SigningSecret(context.Background(), c.account)
-		owner, _ := e.Account(context.Background(), c.account)
+		s, err := e.Accounts().SigningSecret(c.account)
+		owner, _ := e.Accounts().Get(c.account)
 		if err == nil && (s != r.SigningSecret || len(owner.Secrets) != 1) {
 			err = fmt.Errorf("the secret differs, or the account has %d secrets instead of 1", len(owner.Secrets))
 		}

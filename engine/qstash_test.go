@@ -74,9 +74,9 @@ func TestQStashKeysAndGroupCredentialsAreEncryptedAndBackedUp(t *testing.T) {
 		}
 		e := openEngine(t, o)
 		a := newAccount(t, e)
-		first, err := e.QStashKeys(t.Context(), a)
+		first, err := e.Catalog().QStashKeys(t.Context(), a)
 		must.NoError(t, err)
-		keys, err := e.RotateQStashKeys(t.Context(), a)
+		keys, err := e.Catalog().RotateQStashKeys(t.Context(), a)
 		if err != nil || keys.Current != first.Next || keys.Next == first.Next || keys.Next == first.Current {
 			t.Fatalf("%+v became %+v, %v", first, keys, err)
 		}
@@ -101,7 +101,7 @@ func TestQStashKeysAndGroupCredentialsAreEncryptedAndBackedUp(t *testing.T) {
 		s.QStash.Group = "g"
 		sends, err := restored.GroupSends(a, &s)
 		must.NoError(t, err)
-		if got, err := restored.QStashKeys(t.Context(), a); got != keys || sends[0].Headers[0].Value != markHeader {
+		if got, err := restored.Catalog().QStashKeys(t.Context(), a); got != keys || sends[0].Headers[0].Value != markHeader {
 			t.Errorf("restored: %+v, %v, %v", got, err, sends[0].Headers)
 		}
 	}

@@ -74,7 +74,7 @@ func interruptDeletion(t *testing.T, e *Engine, a AccountID, target Target) (*re
 	if n, err := e.Queues().Delete(t.Context(), a, "q", true); !errors.Is(err, errRefusedByTest) || n != command.MaxControlled {
 		t.Fatalf("%d are canceled: %v", n, err)
 	}
-	jobs, _ := e.Jobs(t.Context(), a)
+	jobs, _ := e.Jobs().List(a)
 	if len(jobs) != 1 || !jobs[0].DeletesQueue() || jobs[0].Remaining() != deletedBacklog-command.MaxControlled {
 		t.Fatalf("the jobs are %+v", jobs)
 	}
@@ -122,7 +122,7 @@ func TestInterruptedDeletionOfQueueFinishesByItself(t *testing.T) {
 			cancel()
 			_, _ = s.e.Queues().Delete(ctx, s.a, "q", true)
 			elapse(0)
-			jobs, _ := s.e.Jobs(t.Context(), s.a)
+			jobs, _ := s.e.Jobs().List(s.a)
 			wantDeleted(t, s.e, jobs[0])
 		})
 	})
@@ -143,13 +143,13 @@ func TestQueueInDeletionRefusesWhatItWouldCancel(t *testing.T) {
 		_, _, resumeErr := s.e.Queues().Change(ctx, s.a, "q", queue.Change{Paused: new(false)}, false)
 		_, _, createErr := s.e.Queues().Change(ctx, s.a, "q", queue.Change{}, true)
 		_, replayErr := s.e.Replay(ctx, s.a, dead.ID)
-		_, changeErr := s.e.Change(ctx, s.a, dead.ID, &Change{Replay: true, NextAttemptAt: s.e.Now()})
+		_, changeErr := s.e.Jobs().Change(ctx, s.a, dead.ID, &Change{Replay: true, NextAttemptAt: s.e.Now()})
 		for i, err := range []error{sendErr, resumeErr, createErr, replayErr, changeErr} {
 			if !errors.Is(err, ErrOverloaded) {
 				t.Errorf("call %d: %v", i, err)
 			}
 		}
-		replay, err := s.e.StartJob(ctx, s.a, JobReplay, Filter{}, 0)
+		replay, err := s.e.Jobs().Start(ctx, s.a, JobReplay, Filter{}, 0)
 		s.check(err)
 		elapse(2 * time.Minute)
 		must.Equal(t, "the stalled jobs, without the waiting replay", stalledJobs(s.e, s.a), []string{j.ID.String()})
@@ -167,7 +167,7 @@ func TestCanceledDeletionLeavesQueuePausedWithTheRest(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		s := newShop(t, inMemtable)
 		log, j := interruptDeletion(t, s.e, s.a, target)
-		succeeds(t)(s.e.CancelJob(t.Context(), s.a, j.ID))
+		succeeds(t)(s.e.Jobs().CancelJob(t.Context(), s.a, j.ID))
 		log.allowed.Store(1 << 20)
 		enqueue(t, s.e, s.a, target, 1, nil)
 		elapse(time.Minute)

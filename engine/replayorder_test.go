@@ -13,10 +13,10 @@ import (
 
 // bulkReplays has the ways to replay all dead letters of an account.
 var bulkReplays = map[string]func(*shop){
-	"replay": func(s *shop) { succeeds(s.t)(s.e.StartJob(s.t.Context(), s.a, JobReplay, Filter{}, 0)) },
+	"replay": func(s *shop) { succeeds(s.t)(s.e.Jobs().Start(s.t.Context(), s.a, JobReplay, Filter{}, 0)) },
 	"requests": func(s *shop) {
 		for r := (job.Request{Kind: JobReplay, Limit: 50}); ; {
-			_, next, err := s.e.ControlMatching(s.t.Context(), s.a, r)
+			_, next, err := s.e.Jobs().ControlMatching(s.t.Context(), s.a, r)
 			if s.check(err); next.IsZero() {
 				return
 			}
@@ -186,7 +186,7 @@ func TestChangeReplaysTheDeadLettersOfOneStepOldestFirst(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		s := newShop(t, nil)
 		s.failInOrder(box, 3, 2, func(i int, send *Send) { send.OrderingKey, send.SkipFailed = "k", i == 0 })
-		succeeds(t)(s.e.StartChange(t.Context(), s.a, Filter{}, &Change{Replay: true, NextAttemptAt: s.e.Now()}, 0))
+		succeeds(t)(s.e.Jobs().StartChange(t.Context(), s.a, Filter{}, &Change{Replay: true, NextAttemptAt: s.e.Now()}, 0))
 		s.wantInOrder(box, 2, 3)
 	})
 }

@@ -141,7 +141,7 @@ func (p *planner) pause(id string, paused bool) {
 // runs returns the deliveries of a schedule, oldest first.
 func (p *planner) runs(id string) []Delivery {
 	p.t.Helper()
-	page, err := p.e.Deliveries(p.t.Context(), p.a, Filter{ScheduleID: id}, DeliveryID{}, 100)
+	page, err := p.e.Deliveries().List(p.a, Filter{ScheduleID: id}, DeliveryID{}, 100)
 	must.NoError(p.t, err)
 	slices.Reverse(page.Deliveries)
 	return page.Deliveries
@@ -506,7 +506,7 @@ func TestRunsOfASuspendedAccountWait(t *testing.T) {
 	t.Parallel()
 	withPlanner(t, "2027-01-01 09:00Z", nil, func(t *testing.T, p *planner) {
 		p.put("s", "@hourly")
-		succeeds(t)(p.e.ChangeAccount(t.Context(), p.a, AccountChange{Suspended: new(true)}))
+		succeeds(t)(p.e.Accounts().Change(t.Context(), p.a, AccountChange{Suspended: new(true)}))
 		p.stepTo("2027-01-01 12:30Z")
 		p.expect("s", "", 0, 0)
 		must.Equal(t, "waiting for", p.get("s").WaitingFor, "suspension")
@@ -514,11 +514,11 @@ func TestRunsOfASuspendedAccountWait(t *testing.T) {
 		if _, err := p.e.Schedules().RunNow(t.Context(), p.a, "s"); !errors.Is(err, ErrSuspended) {
 			t.Errorf("run now: %v", err)
 		}
-		succeeds(t)(p.e.ChangeAccount(t.Context(), p.a, AccountChange{Suspended: new(false)}))
+		succeeds(t)(p.e.Accounts().Change(t.Context(), p.a, AccountChange{Suspended: new(false)}))
 		settleRuns()
 		p.expect("s", "01 12:00", 0, 2)
 
-		must.NoError(t, p.e.DeleteAccount(t.Context(), p.a))
+		must.NoError(t, p.e.Accounts().Delete(t.Context(), p.a))
 		must.Equal(t, "schedules after the account's deletion", p.metric("harepost_schedules_active"), 0)
 	})
 }
@@ -569,7 +569,7 @@ func TestRunWithoutItsDomainBecomesADeadLetter(t *testing.T) {
 	withPlanner(t, "2027-01-01 09:00Z", func(o *Options) { o.DevLoopback = false }, func(t *testing.T, p *planner) {
 		verifyByHand(t, p.e, p.a, "127.0.0.1")
 		p.put("s", "@hourly")
-		must.NoError(t, p.e.DeleteDomain(t.Context(), p.a, "127.0.0.1"))
+		must.NoError(t, p.e.Accounts().DeleteDomain(t.Context(), p.a, "127.0.0.1"))
 		p.stepTo("2027-01-01 10:00Z")
 		settleRuns()
 		if d := p.runs("s")[0]; d.Status != StatusRejected || d.Attempts[0].Error != errorRemoved {

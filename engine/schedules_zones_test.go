@@ -117,13 +117,13 @@ func TestNewExpressionKeepsADueTimeInAZone(t *testing.T) {
 	t.Parallel()
 	withPlanner(t, "2027-07-01 06:00-04:00", nil, func(t *testing.T, p *planner) {
 		p.put("s", "CRON_TZ=America/New_York 0 9 * * *")
-		succeeds(t)(p.e.ChangeAccount(t.Context(), p.a, AccountChange{Suspended: new(true)}))
+		succeeds(t)(p.e.Accounts().Change(t.Context(), p.a, AccountChange{Suspended: new(true)}))
 		p.stepTo("2027-07-01 09:10-04:00")
 		succeeds(t)(p.e.Schedules().Update(t.Context(), p.a, "s", false, func(s *ScheduleSettings) error {
 			s.Cron = "CRON_TZ=America/New_York @hourly"
 			return nil
 		}))
-		succeeds(t)(p.e.ChangeAccount(t.Context(), p.a, AccountChange{Suspended: new(false)}))
+		succeeds(t)(p.e.Accounts().Change(t.Context(), p.a, AccountChange{Suspended: new(false)}))
 		p.reopen()
 		p.expect("s", "01 09:00", 0, 0)
 	})

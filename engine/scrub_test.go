@@ -182,7 +182,7 @@ func TestBodiesOfDeletedAccountLeaveTheDisk(t *testing.T) {
 		await(t, s.e, s.a, r.ID)
 	}
 	s.check(s.e.state().Flush())
-	s.check(s.e.DeleteAccount(t.Context(), s.a))
+	s.check(s.e.Accounts().Delete(t.Context(), s.a))
 	if s.scrub(); len(s.filesWith(secret)) > 0 {
 		t.Errorf("the bodies are still in %v", s.filesWith(secret))
 	}

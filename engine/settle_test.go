@@ -70,7 +70,7 @@ func TestOnlyALargeBacklogLeavesTheMemoryOfAnIdleServer(t *testing.T) {
 		must.Equal(t, "a few old and many recent deliveries in memory", i.e.state().InMemory(), 3100)
 		letPass(3 * time.Second)
 		must.Equal(t, "deliveries of a backlog in memory", i.e.state().InMemory(), 0)
-		list, _, err := i.e.Destinations(t.Context(), i.a, DestinationQuery{Limit: 1})
+		list, _, err := i.e.Destinations().List(i.a, DestinationQuery{Limit: 1})
 		must.NoError(t, err)
 		must.Equal(t, "pending at the destination", list[0].Pending, 3100)
 	})
@@ -133,17 +133,17 @@ func TestSettleLetsOtherWorkRunAfterEachSmallBatch(t *testing.T) {
 func TestPausedPathKeepsItsCountWhenItsBacklogMovesToDisk(t *testing.T) {
 	withCompany(t, func(c *company) {
 		ref := DestinationRef{Scheme: "http", Host: "127.0.0.1", Port: 9, Path: "/a"}
-		_, err := c.e.ChangeDestinations(c.t.Context(), c.a, ref, DestinationChange{Paused: new(true)})
+		_, err := c.e.Destinations().Change(c.t.Context(), c.a, ref, DestinationChange{Paused: new(true)})
 		c.check(err)
 		c.perform(together(burst(3000, works, c.toPath("/a")), steady(1, works)), c.submit, 30)
-		paused, _, err := c.e.Destinations(c.t.Context(), c.a, DestinationQuery{State: PausedDestination, Limit: 10})
+		paused, _, err := c.e.Destinations().List(c.a, DestinationQuery{State: PausedDestination, Limit: 10})
 		c.check(err)
-		hosts, _, err := c.e.Destinations(c.t.Context(), c.a, DestinationQuery{Limit: 10, URLs: true})
+		hosts, _, err := c.e.Destinations().List(c.a, DestinationQuery{Limit: 10, URLs: true})
 		c.check(err)
-		named, err := c.e.DestinationsOf(c.t.Context(), c.a, ref)
+		named, err := c.e.Destinations().Matching(c.a, ref)
 		c.check(err)
 		must.Equal(c.t, "pending", []int64{paused[0].Pending, hosts[0].URLs.List[0].Pending, named[0].Pending}, []int64{3000, 3000, 3000})
-		resumed, err := c.e.ChangeDestinations(c.t.Context(), c.a, ref, DestinationChange{Paused: new(false), Rate: new(0.01)})
+		resumed, err := c.e.Destinations().Change(c.t.Context(), c.a, ref, DestinationChange{Paused: new(false), Rate: new(0.01)})
 		c.check(err)
 		if resumed[0].Pending < 3000-1 {
 			c.t.Errorf("%d are pending when the path is resumed", resumed[0].Pending)
@@ -178,14 +178,14 @@ func TestOtherRouteDoesNotWaitBehindABacklogToPathsWithIDs(t *testing.T) {
 func TestURLsKeepTheirCountsAndOrderWhenABacklogMovesToDisk(t *testing.T) {
 	withCompany(t, func(c *company) {
 		ref := DestinationRef{Scheme: "http", Host: "127.0.0.1", Port: 9, URLs: true}
-		_, err := c.e.ChangeDestinations(c.t.Context(), c.a, ref, DestinationChange{Paused: new(true)})
+		_, err := c.e.Destinations().Change(c.t.Context(), c.a, ref, DestinationChange{Paused: new(true)})
 		c.check(err)
 		large := c.toPath("/large")
 		c.perform(together(burst(3000, works, large), burst(250, works, c.toPath("/small")), startingAt(28, burst(50, works, large))), c.submit, 30)
-		hosts, err := c.e.DestinationsOf(c.t.Context(), c.a, ref)
+		hosts, err := c.e.Destinations().Matching(c.a, ref)
 		c.check(err)
 		ref.Path = "/large"
-		named, err := c.e.DestinationsOf(c.t.Context(), c.a, ref)
+		named, err := c.e.Destinations().Matching(c.a, ref)
 		c.check(err)
 		urls := hosts[0].URLs.List
 		must.Equal(c.t, "pending", []int64{urls[0].Pending, urls[1].Pending, named[0].Pending}, []int64{3050, 250, 3050})
@@ -197,7 +197,7 @@ func TestNoticeCountsEachPausedPathUpToItsBound(t *testing.T) {
 	withStalledImport(t, func(t *testing.T, i stalledImport) {
 		importTo := func(path string, n int) {
 			ref := refToURL(t, clinicHost+path)
-			_, err := i.e.ChangeDestinations(t.Context(), i.a, ref, DestinationChange{Paused: new(true)})
+			_, err := i.e.Destinations().Change(t.Context(), i.a, ref, DestinationChange{Paused: new(true)})
 			must.NoError(t, err)
 			i.send.Target = targetOf(t, clinicHost+path)
 			for range n / 1000 {
@@ -224,7 +224,7 @@ func TestNoticeCountsEachPausedPathUpToItsBound(t *testing.T) {
 
 		importTo("/a", 200_000)
 		wantNotices("/a is paused; at least 259,143 deliveries wait.", "/b is paused; at least 3,001 deliveries wait.")
-		_, err := i.e.ChangeDestinations(t.Context(), i.a, refToURL(t, clinicHost+"/b"), DestinationChange{Paused: new(false)})
+		_, err := i.e.Destinations().Change(t.Context(), i.a, refToURL(t, clinicHost+"/b"), DestinationChange{Paused: new(false)})
 		must.NoError(t, err)
 		wantNotices("/a is paused; at least 259,143 deliveries wait.") // only the count may be old
 	})
@@ -240,12 +240,12 @@ func TestPathsWithIDsAreCountedWholeAfterARestart(t *testing.T) {
 		c.check(err)
 		c.restart()
 		ref := DestinationRef{Host: "127.0.0.1", URLs: true}
-		hosts, err := c.e.DestinationsOf(c.t.Context(), c.a, ref)
+		hosts, err := c.e.Destinations().Matching(c.a, ref)
 		c.check(err)
 		urls := hosts[0].URLs
 		must.Equal(c.t, "the other URLs", fmt.Sprint(urls.List[0].Name, urls.List[0].Pending, len(urls.List), urls.More), clinicHost+"/* 50 100 1")
 		ref.Path = fmt.Sprint("/orders/", MaxURLs+49)
-		last, err := c.e.DestinationsOf(c.t.Context(), c.a, ref)
+		last, err := c.e.Destinations().Matching(c.a, ref)
 		c.check(err)
 		must.Equal(c.t, "the last URL", fmt.Sprint(last[0].Pending, " ", last[0].WaitingFor), "1 paused")
 	})

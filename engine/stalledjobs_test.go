@@ -48,7 +48,7 @@ func TestFailingJobIsStalledAlsoAfterRestartUntilItIsCanceled(t *testing.T) {
 		elapse(0)
 		must.Equal(t, "after a restart", jobConditions(s.e, s.a), before)
 
-		succeeds(t)(s.e.CancelJob(t.Context(), s.a, j.ID))
+		succeeds(t)(s.e.Jobs().CancelJob(t.Context(), s.a, j.ID))
 		must.Equal(t, "after its cancellation", stalledJobs(s.e, s.a), nil)
 	})
 }
@@ -59,7 +59,7 @@ func TestJobThatWaitsForItsRateOrForSpaceIsNotStalled(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		s := newShop(t, nil)
 		expired(t, s.e, s.a, target, 200)
-		j, err := s.e.StartJob(t.Context(), s.a, JobReplay, Filter{}, 1)
+		j, err := s.e.Jobs().Start(t.Context(), s.a, JobReplay, Filter{}, 1)
 		s.check(err)
 		elapse(90 * time.Second)
 		must.Equal(t, "at its rate", stalledJobs(s.e, s.a), nil)
@@ -87,7 +87,7 @@ func TestJobIsStalledWhileAStepHangs(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		s, release := newShop(t, nil), make(chan struct{})
 		replaceLog(s.e, hangingLog{s.e.core.Log, release})
-		j, err := s.e.StartJob(t.Context(), s.a, JobCancel, Filter{}, 0)
+		j, err := s.e.Jobs().Start(t.Context(), s.a, JobCancel, Filter{}, 0)
 		s.check(err)
 		elapse(11 * time.Minute)
 		stalled := stalledJobs(s.e, s.a)

@@ -13,6 +13,3 @@ type (
 
 // AllAccounts selects the whole server in Stats, Deliveries, Failures and Destinations.
 const AllAccounts = stats.Server
-
-// Stats returns the statistics of an account, or of AllAccounts, as this node has counted them.
-func (e *Engine) Stats(a AccountID) Stats { return e.stats.Report(a) }

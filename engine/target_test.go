@@ -167,7 +167,7 @@ func TestAttemptAtARefusedAddressNamesItForTrustedAccounts(t *testing.T) {
 	o = guarded(t, fs)
 	o.Now = clock.now
 	e = openEngine(t, o)
-	if !e.Trusted(made.Account.ID) {
+	if !e.Accounts().IsTrusted(made.Account.ID) {
 		t.Error("the account is not trusted after a restart")
 	}
 	d := await(t, e, made.Account.ID, r.ID)
@@ -189,7 +189,7 @@ func TestServiceNameIsAdvisedToTrustedAccountsButNotToCustomers(t *testing.T) {
 				s := &shop{t: t, e: r.e, opts: r.o}
 				s.addApp()
 				r.a = s.a
-				_, err := r.e.ChangeAccount(t.Context(), r.a, AccountChange{Trusted: &trusted})
+				_, err := r.e.Accounts().Change(t.Context(), r.a, AccountChange{Trusted: &trusted})
 				s.check(err)
 				ep := s.addEndpoint(fanout.Endpoint{Target: targetOf(t, clinicHost+"/endpoint")})
 				send, message := r.send(r.job("unresolved")), s.create(`"unresolved"`)

@@ -31,7 +31,7 @@ func TestAccountsWithSameNamesAreIsolated(t *testing.T) {
 		return s
 	}
 	for n, a := range accounts { // 5 of one, 8 of the other
-		if _, created, err := e.AddDomain(ctx, a, "your-app.com"); err != nil || !created {
+		if _, created, err := e.Accounts().AddDomain(ctx, a, "your-app.com"); err != nil || !created {
 			t.Errorf("the domain of account %d already existed: %v", n, err)
 		}
 		sends := make([]*Send, 5+3*n)
@@ -51,11 +51,11 @@ func TestAccountsWithSameNamesAreIsolated(t *testing.T) {
 	for range 2 {
 		for n, a := range accounts {
 			for _, f := range []Filter{{Label: "label"}, {Host: target.Host}, {}} {
-				if got, err := e.CountMatching(ctx, a, JobPurge, f); err != nil || got != int64(len(ids[a])) {
+				if got, err := e.Jobs().CountMatching(ctx, a, JobPurge, f); err != nil || got != int64(len(ids[a])) {
 					t.Errorf("account %d counts %d by %+v, want %d: %v", n, got, f, len(ids[a]), err)
 				}
 			}
-			page, err := e.Deliveries(ctx, a, Filter{IdempotencyKey: "key 1"}, DeliveryID{}, 10)
+			page, err := e.Deliveries().List(a, Filter{IdempotencyKey: "key 1"}, DeliveryID{}, 10)
 			if err != nil || len(page.Deliveries) != 1 || page.Deliveries[0].ID != ids[a][1] {
 				t.Errorf("account %d: %d deliveries have its key, %v", n, len(page.Deliveries), err)
 			}
@@ -79,28 +79,28 @@ func TestAccountsWithSameNamesAreIsolated(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, k := range []JobKind{JobCancel, JobPurge} {
-		j, err := e.StartJob(ctx, a, k, Filter{Label: "label"}, 0)
+		j, err := e.Jobs().Start(ctx, a, k, Filter{Label: "label"}, 0)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if _, err := e.Job(ctx, b, j.ID); !errors.Is(err, ErrNotFound) {
+		if _, err := e.Jobs().Get(b, j.ID); !errors.Is(err, ErrNotFound) {
 			t.Errorf("the other account has the job: %v", err)
 		}
 		awaitJob(t, e, a, j.ID)
 	}
-	if err := e.DeleteDomain(ctx, a, "your-app.com"); err != nil {
+	if err := e.Accounts().DeleteDomain(ctx, a, "your-app.com"); err != nil {
 		t.Fatal(err)
 	}
-	if n, err := e.CountMatching(ctx, a, JobPurge, Filter{}); err != nil || n != 0 {
+	if n, err := e.Jobs().CountMatching(ctx, a, JobPurge, Filter{}); err != nil || n != 0 {
 		t.Errorf("%d dead letters are left after the purge, %v", n, err)
 	}
-	if n, err := e.CountMatching(ctx, b, JobPurge, Filter{Label: "label"}); err != nil || n != int64(len(ids[b])) {
+	if n, err := e.Jobs().CountMatching(ctx, b, JobPurge, Filter{Label: "label"}); err != nil || n != int64(len(ids[b])) {
 		t.Errorf("the other account has %d of its %d dead letters, %v", n, len(ids[b]), err)
 	}
 	if d, err := e.Delivery(ctx, b, waits.ID, ReadOptions{}); err != nil || d.Status != StatusQueued {
 		t.Errorf("the other account's pending delivery is %s, %v", d.Status, err)
 	}
-	if _, err := e.Domain(ctx, b, "your-app.com"); err != nil {
+	if _, err := e.Accounts().Domain(b, "your-app.com"); err != nil {
 		t.Errorf("the other account's domain: %v", err)
 	}
 	verifyState(t, e)

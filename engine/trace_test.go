@@ -171,10 +171,10 @@ func TestStoreIDIsKeptAndInLaterBackups(t *testing.T) {
 			return b.Manifest.StoreID
 		}
 		must.Equal(t, "the identity before the first call", inBackup(), "")
-		id, err := p.e.StoreID(t.Context())
+		id, err := p.e.Catalog().EnsureStoreID(t.Context())
 		must.NoError(t, err)
 		p.reopen()
-		again, err := p.e.StoreID(t.Context())
+		again, err := p.e.Catalog().EnsureStoreID(t.Context())
 		must.NoError(t, err)
 		must.Equal(t, "the identity after a restart, and in a backup", []any{len(id), again, inBackup()}, []any{16, id, id})
 	})

@@ -177,7 +177,7 @@ func TestJobsToAClosedPortFailOnTimeAndAreReported(t *testing.T) {
 		if all := strings.Join(lines, "\n"); !strings.Contains(all, clinicHost+" is failing: connection_refused") || !strings.Contains(all, "dead_letters 60") {
 			t.Errorf("the conditions are:\n%s", all)
 		}
-		d, _, err := r.e.Destinations(t.Context(), r.a, DestinationQuery{State: FailingDestination, Limit: 10})
+		d, _, err := r.e.Destinations().List(r.a, DestinationQuery{State: FailingDestination, Limit: 10})
 		must.NoError(t, err)
 		if len(d) != 1 || d[0].Failures != 4*60 || d[0].Breaker.String() != "closed" || d[0].Pace != 0 {
 			t.Errorf("the failing destinations are %+v", d)
@@ -229,7 +229,7 @@ func TestJobsPassTheWaitsOfSendsToTheirURL(t *testing.T) {
 					}
 					letPass(time.Until(due))
 					succeeds(t)(r.e.Replay(t.Context(), r.a, deadID))
-					succeeds(t)(r.e.Change(t.Context(), r.a, movedID, &Change{NextAttemptAt: due}))
+					succeeds(t)(r.e.Jobs().Change(t.Context(), r.a, movedID, &Change{NextAttemptAt: due}))
 					letPass(900 * time.Millisecond)
 					for key, n := range map[string]int{"delayed": 27, "queued": 3, "moved": 1, "500 replayed": 2, "500 retried": 2, "/job?done": 1} {
 						r.wantArrivals(key, n, due)
@@ -270,7 +270,7 @@ func (r *jobRoute) putSchedule(s *Send) {
 func TestJobsObeyPausesAndLimits(t *testing.T) {
 	withJobRoute(t, nil, func(t *testing.T, r *jobRoute) {
 		configure := func(path string, c DestinationChange) {
-			succeeds(t)(r.e.ChangeDestinations(t.Context(), r.a, DestinationRef{Scheme: "http", Host: "127.0.0.1", Port: 9, Path: path}, c))
+			succeeds(t)(r.e.Destinations().Change(t.Context(), r.a, DestinationRef{Scheme: "http", Host: "127.0.0.1", Port: 9, Path: path}, c))
 		}
 		for _, path := range []string{"", "/job"} {
 			configure(path, DestinationChange{Paused: new(true), Rate: new(1.0)})

@@ -150,7 +150,7 @@ func TestSealedPayloadsAreNowhereInClearText(t *testing.T) {
 	fs := vfs.NewMem()
 	keys := newKeyring(t, newKeyLine(t, "k1"))
 	e := openWith(t, fs, keys)
-	made, err := e.CreateAccount(context.Background(), "test")
+	made, err := e.Accounts().Create(context.Background(), "test")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -182,7 +182,7 @@ func TestSealedPayloadsAreNowhereInClearText(t *testing.T) {
 		for _, id := range ids {
 			checkPayload(t, e, a, id)
 		}
-		if s, err := e.SigningSecret(context.Background(), a); err != nil || s != made.SigningSecret {
+		if s, err := e.Accounts().SigningSecret(a); err != nil || s != made.SigningSecret {
 			t.Errorf("secret %v", err)
 		}
 		closeEngine(t, e)
@@ -224,7 +224,7 @@ func TestMasterKeyRotation(t *testing.T) {
 	// Start without encryption. Only later data is encrypted.
 	e := openWith(t, fs, nil)
 	a := newAccount(t, e)
-	secret, err := e.SigningSecret(context.Background(), a)
+	secret, err := e.Accounts().SigningSecret(a)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -251,7 +251,7 @@ func TestMasterKeyRotation(t *testing.T) {
 		for _, id := range ids {
 			checkPayload(t, e, a, id)
 		}
-		if s, err := e.SigningSecret(context.Background(), a); err != nil || s != secret {
+		if s, err := e.Accounts().SigningSecret(a); err != nil || s != secret {
 			t.Errorf("with %d keys: the secret: %v", len(lines), err)
 		}
 	}
@@ -289,15 +289,15 @@ func TestRotationAndDeletionOfSealedAccounts(t *testing.T) {
 	e := openWith(t, fs, newKeyring(t, newKeyLine(t, "one")))
 	ctx := context.Background()
 	a := newAccount(t, e)
-	old, err := e.SigningSecret(ctx, a)
+	old, err := e.Accounts().SigningSecret(a)
 	if err != nil {
 		t.Fatal(err)
 	}
-	r, err := e.RotateSigningSecret(ctx, a, time.Hour)
+	r, err := e.Accounts().RotateSigningSecret(ctx, a, time.Hour)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if shown, err := e.SigningSecret(ctx, a); err != nil || shown != r.SigningSecret {
+	if shown, err := e.Accounts().SigningSecret(a); err != nil || shown != r.SigningSecret {
 		t.Errorf("the secret shown is not the new one: %v", err)
 	}
 	s := sendTo(target, "x")
@@ -313,7 +313,7 @@ func TestRotationAndDeletionOfSealedAccounts(t *testing.T) {
 		}
 	}
 	await(t, e, a, sent.ID)
-	if err := e.DeleteAccount(ctx, a); err != nil {
+	if err := e.Accounts().Delete(ctx, a); err != nil {
 		t.Fatal(err)
 	}
 	awaitSweep(t, e, a)

@@ -119,7 +119,7 @@ func TestDestinationHasTheAgeOfItsQueues(t *testing.T) {
 	withCompany(t, func(c *company) {
 		c.perform(burst(3, takes(200*time.Second), inQueue, asLongJob), c.submit, 300)
 		waiting := func() []Destination {
-			list, _, err := c.e.Destinations(c.t.Context(), c.a, DestinationQuery{Limit: 10, State: WaitingDestination})
+			list, _, err := c.e.Destinations().List(c.a, DestinationQuery{Limit: 10, State: WaitingDestination})
 			c.check(err)
 			return list
 		}
@@ -137,7 +137,7 @@ func (c *company) sendEvents(types ...string) {
 }
 
 func (c *company) storedEvents(status Status) []Delivery {
-	page, err := c.e.Deliveries(c.t.Context(), OperatorAccount, Filter{Status: status}, DeliveryID{}, 10)
+	page, err := c.e.Deliveries().List(OperatorAccount, Filter{Status: status}, DeliveryID{}, 10)
 	c.check(err)
 	return page.Deliveries
 }
@@ -214,7 +214,7 @@ func TestLaterTimeWithdrawsTheAdditionalAttempt(t *testing.T) {
 				c.limit(DestinationChange{Paused: new(true)}) // the attempts wait, as behind an open breaker
 				later := time.Now().Add(20 * time.Minute).Truncate(time.Second).UTC()
 				for _, change := range []*Change{{NextAttemptAt: time.Now(), KeepRetries: true}, {NextAttemptAt: later}} {
-					_, err := c.e.StartChange(t.Context(), c.a, Filter{}, change, 0)
+					_, err := c.e.Jobs().StartChange(t.Context(), c.a, Filter{}, change, 0)
 					c.check(err)
 					letPass(time.Second)
 				}
@@ -222,7 +222,7 @@ func TestLaterTimeWithdrawsTheAdditionalAttempt(t *testing.T) {
 				c.locked(func() { c.isDown = false })
 				c.limit(DestinationChange{Paused: new(false)})
 				letPass(21 * time.Minute)
-				page, err := c.e.Deliveries(t.Context(), c.a, Filter{Status: StatusDelivered}, DeliveryID{}, 10)
+				page, err := c.e.Deliveries().List(c.a, Filter{Status: StatusDelivered}, DeliveryID{}, 10)
 				c.check(err)
 				must.Equal(t, "delivered", len(page.Deliveries), 3)
 				for _, d := range page.Deliveries {
@@ -239,7 +239,7 @@ func TestDryRunCountsTheDelayedSendsThatWouldStart(t *testing.T) {
 	withCompany(t, func(c *company) {
 		c.perform(together(burst(1, fails), burst(2, works, func(s *Send) { s.NotBefore = time.Now().Add(time.Hour) })), c.submit, 1)
 		for delay, want := range map[time.Duration]int64{0: 2, 2 * time.Hour: 0} {
-			n, err := c.e.CountChanges(c.t.Context(), c.a, Filter{}, &Change{NextAttemptAt: time.Now().Add(delay)})
+			n, err := c.e.Jobs().CountChanges(c.t.Context(), c.a, Filter{}, &Change{NextAttemptAt: time.Now().Add(delay)})
 			c.check(err)
 			must.Equal(c.t, "matched, and early", []int64{n.Matched, n.Early}, []int64{3, want})
 		}

@@ -93,7 +93,7 @@ func (s *leapingShop) expect(id DeliveryID, want Status) (d Delivery) {
 
 func (s *leapingShop) pause(target Target, paused bool) {
 	s.t.Helper()
-	_, err := s.e.ChangeDestinations(s.t.Context(), s.a, refTo(target), DestinationChange{Paused: &paused})
+	_, err := s.e.Destinations().Change(s.t.Context(), s.a, refTo(target), DestinationChange{Paused: &paused})
 	s.check(err)
 }
 
@@ -173,7 +173,7 @@ func TestClockAheadDropsNothing(t *testing.T) {
 		letPass(2 * time.Minute)
 		s.expectKept("after the correction", before)
 		s.expectKept("after the correction", during)
-		if n := s.e.Stats(s.a).Totals.Accepted; n != 2 {
+		if n := s.e.Stats().Report(s.a).Totals.Accepted; n != 2 {
 			t.Errorf("the statistics have %d of the 2 sends from before the leap", n)
 		}
 		if r := s.send(good.target, nil); time.Until(r.CreatedAt).Abs() > time.Second {
@@ -661,7 +661,7 @@ func TestJobSinceAFutureTimeReachesDeadLettersOfALeap(t *testing.T) {
 		s.clock.set(0)
 		letPass(5 * time.Second)
 		box.status.Store(200)
-		_, err := s.e.StartJob(t.Context(), s.a, JobReplay, Filter{Since: time.Now().Add(time.Hour)}, 0)
+		_, err := s.e.Jobs().Start(t.Context(), s.a, JobReplay, Filter{Since: time.Now().Add(time.Hour)}, 0)
 		s.check(err)
 		s.expect(id, StatusDelivered)
 	})

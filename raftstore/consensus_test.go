@@ -202,7 +202,7 @@ func (s *scene) open(connect func(*member)) {
 			s.b, s.c = s.c, m
 		}
 	}
-	created, err := s.a.eng.CreateAccount(s.t.Context(), "a")
+	created, err := s.a.eng.Accounts().Create(s.t.Context(), "a")
 	if err != nil {
 		s.t.Fatal(err)
 	}

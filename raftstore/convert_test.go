@@ -89,7 +89,7 @@ func (h *dataDir) send(e *engine.Engine, sends int) {
 	h.t.Helper()
 	ctx := context.Background()
 	if h.account == 0 {
-		a, err := e.CreateAccount(ctx, "a")
+		a, err := e.Accounts().Create(ctx, "a")
 		rafttest.NoError(h.t, err)
 		h.account = a.Account.ID
 	}

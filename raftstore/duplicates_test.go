@@ -14,7 +14,7 @@ import (
 func TestNewLeaderFindsDuplicates(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ms, ctx := openMembers(t, nil), t.Context()
-		a, err := leaderOf(ms).eng.CreateAccount(ctx, "a")
+		a, err := leaderOf(ms).eng.Accounts().Create(ctx, "a")
 		must(t, err)
 		_, _, err = leaderOf(ms).eng.Catalog().CreateApp(ctx, a.Account.ID, fanout.App{Name: "Shop", UID: "shop"}, false)
 		must(t, err)

@@ -97,7 +97,7 @@ func transferFails(t *testing.T, egress fakeEgress, delivered func(id string) in
 	ms := openMembers(t, func(m *member) { m.egress = egress })
 	l := leaderOf(ms)
 	term := l.node.Term()
-	a, err := l.eng.CreateAccount(t.Context(), "a")
+	a, err := l.eng.Accounts().Create(t.Context(), "a")
 	if errors.Is(err, engine.ErrNotLeader) || errors.Is(err, engine.ErrUnknown) {
 		return false
 	}

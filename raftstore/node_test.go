@@ -115,7 +115,7 @@ func TestEntriesFitIntoTheLog(t *testing.T) {
 			}
 		}()
 		leaderOf([]*member{m})
-		a, err := m.eng.CreateAccount(t.Context(), "a")
+		a, err := m.eng.Accounts().Create(t.Context(), "a")
 		if err != nil {
 			t.Fatal(err)
 		}

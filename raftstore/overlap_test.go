@@ -38,7 +38,7 @@ func openSlowMembers(t *testing.T, between func(*raft.InmemTransport) raft.Trans
 	var a engine.AccountID
 	for made := false; !made; { // there may be another election
 		l = leaderOf(ms)
-		created, err := l.eng.CreateAccount(t.Context(), "a")
+		created, err := l.eng.Accounts().Create(t.Context(), "a")
 		a, made = created.Account.ID, err == nil
 	}
 	time.Sleep(time.Second)

@@ -205,7 +205,7 @@ func TestANodeWhoseStateIsAheadOfItsLogIsRecovered(t *testing.T) {
 	h := clustered(t)
 	e := h.open(nil)
 	paused := true
-	_, err := e.ChangeDestinations(t.Context(), h.account, engine.DestinationRef{Host: h.target.Host, Port: h.target.Port}, engine.DestinationChange{Paused: &paused})
+	_, err := e.Destinations().Change(t.Context(), h.account, engine.DestinationRef{Host: h.target.Host, Port: h.target.Port}, engine.DestinationChange{Paused: &paused})
 	rafttest.NoError(t, err)
 	h.send(e, 5) // they stay in memory, and in the log
 	rafttest.NoError(t, e.Close())

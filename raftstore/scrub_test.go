@@ -28,7 +28,7 @@ func must(t *testing.T, err error) {
 // expungeMarker stores a message on the leader, expunges it, and returns its payload.
 func expungeMarker(t *testing.T, leader *member) string {
 	ctx, e, secret := t.Context(), leader.eng, marker.New()
-	a, err := e.CreateAccount(ctx, "a")
+	a, err := e.Accounts().Create(ctx, "a")
 	must(t, err)
 	app, _, err := e.Catalog().CreateApp(ctx, a.Account.ID, fanout.App{Name: "Shop", UID: "shop"}, false)
 	must(t, err)

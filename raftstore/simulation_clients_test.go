@@ -301,7 +301,7 @@ func (c *client) list() {
 	for after := (engine.DeliveryID{}); ; {
 		page, err := readFromLeader(c, "list", func(l *process, e *engine.Engine) (engine.Page, error) {
 			by = l.nameAndTerm()
-			return e.Deliveries(context.Background(), was.account, engine.Filter{Label: was.label}, after, 100)
+			return e.Deliveries().List(was.account, engine.Filter{Label: was.label}, after, 100)
 		})
 		if err != nil {
 			return
@@ -394,7 +394,7 @@ func (c *client) domain() {
 	case 0:
 		op := c.w.ledger.history.begin(c.n, name)
 		created, l, err := callExclusive(c, func(ctx context.Context, e *engine.Engine) (bool, error) {
-			_, created, err := e.AddDomain(ctx, a, name)
+			_, created, err := e.Accounts().AddDomain(ctx, a, name)
 			return created, err
 		})
 		switch o := classify(err); {
@@ -407,7 +407,9 @@ func (c *client) domain() {
 		}
 	case 1:
 		op := c.w.ledger.history.begin(c.n, name)
-		_, l, err := callExclusive(c, func(ctx context.Context, e *engine.Engine) (bool, error) { return true, e.DeleteDomain(ctx, a, name) })
+		_, l, err := callExclusive(c, func(ctx context.Context, e *engine.Engine) (bool, error) {
+			return true, e.Accounts().DeleteDomain(ctx, a, name)
+		})
 		switch o := classify(err); {
 		case o == done:
 			op.end(domainOp{kind: "delete", changed: true})
@@ -421,7 +423,7 @@ func (c *client) domain() {
 	default:
 		op := c.w.ledger.history.begin(c.n, name)
 		_, err := readFromLeader(c, "domain", func(_ *process, e *engine.Engine) (engine.Domain, error) {
-			return e.Domain(context.Background(), a, name)
+			return e.Accounts().Domain(a, name)
 		})
 		if err == nil || errors.Is(err, engine.ErrNotFound) {
 			op.end(domainOp{kind: "get", changed: err == nil})

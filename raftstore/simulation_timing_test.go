@@ -46,7 +46,7 @@ func (l *process) commit(entries int) time.Duration {
 	l.w.t.Helper()
 	began := time.Now()
 	for range entries {
-		if _, err := l.engine.CreateAccount(context.Background(), "test"); err != nil {
+		if _, err := l.engine.Accounts().Create(context.Background(), "test"); err != nil {
 			l.w.t.Fatalf("%s: commit: %v", l.name, err)
 		}
 	}

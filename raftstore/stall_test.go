@@ -60,7 +60,7 @@ func TestALeaderWhoseDiskHangsIsReplaced(t *testing.T) {
 		var l *member
 		for made := false; !made; { // there may be another election
 			l = leaderOf(ms)
-			created, err := l.eng.CreateAccount(t.Context(), "a")
+			created, err := l.eng.Accounts().Create(t.Context(), "a")
 			a, made = created.Account.ID, err == nil
 		}
 		send := engine.Send{Target: fakeTarget, Method: "POST",

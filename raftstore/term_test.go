@@ -36,7 +36,7 @@ func TestSendHasNoEffectWhenCommittedInLaterTerm(t *testing.T) {
 				return http.StatusOK
 			}
 		}))
-		a, err := leader.eng.CreateAccount(t.Context(), "a")
+		a, err := leader.eng.Accounts().Create(t.Context(), "a")
 		must(t, err)
 		synctest.Wait()
 
@@ -109,7 +109,7 @@ func TestElectedNodeLeadsOnlyAfterApplyingEarlierTerms(t *testing.T) {
 			commits[m] = new(valve)
 			m.replica = func(n *Node) engine.Replica { return laggingReplica{n, commits[m]} }
 		}))
-		a, err := leader.eng.CreateAccount(t.Context(), "a")
+		a, err := leader.eng.Accounts().Create(t.Context(), "a")
 		must(t, err)
 		open := sync.OnceFunc(commits[follower].shut())
 		defer open() // before the engines are closed

@@ -8,28 +8,9 @@ package customer
 
 import (
 	"strings"
-	"time"
 
 	"github.com/harepost/harepost/internal/weburl"
 )
-
-// A Service reports on the customers of an engine. Package engine/internal/monitoring/customers documents its
-// methods. Accounts and ids have the underlying types of the engine's.
-type Service interface {
-	OfEndpoint(account uint64, app, endpoint [20]byte) *Customer
-	OfDestination(account uint64, name string) *Report
-	Health(account uint64, app, endpoint [20]byte) (Health, error)
-	BusiestApps(account uint64, limit int) (Top[BusyApp], error)
-	FailingEndpoints(account uint64, limit int) (Top[Report], error)
-	AllFailingEndpoints(account uint64, after string, limit int) (page []Report, next string, err error)
-
-	// Subscribers counts the account's endpoints that have chosen an event type by name. It reads all.
-	Subscribers(account uint64, eventType string) (int, error)
-
-	// Missed counts the messages that an endpoint has skipped because it was disabled until a time, and
-	// returns when the oldest came. If there may be more, since is zero.
-	Missed(account uint64, app, endpoint [20]byte, until time.Time) (n int, since time.Time, err error)
-}
 
 // A Customer names an application and one of its endpoints.
 type Customer struct {

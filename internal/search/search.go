@@ -3,7 +3,6 @@
 package search
 
 import (
-	"context"
 	"slices"
 	"time"
 )
@@ -108,9 +107,4 @@ func (r *Result) Merge(other Result, limit int) {
 	r.More, r.Complete = r.More || other.More || len(r.Hits) > limit, r.Complete && other.Complete
 	r.Hits = r.Hits[:min(len(r.Hits), limit)]
 	r.Searched, r.NotSearched = append(r.Searched, other.Searched...), append(r.NotSearched, other.NotSearched...)
-}
-
-// A Finder searches. An unknown Query.App is an error.
-type Finder interface {
-	Find(context.Context, Query) (Result, error)
 }

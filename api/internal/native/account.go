@@ -55,7 +55,7 @@ func (h *Handlers) CreateAccount(c *web.Call) error {
 	if name == nil {
 		return problem.Missing("name", "a string")
 	}
-	create := h.Engine.CreateAccount
+	create := h.Engine.Accounts().Create
 	if trusted {
 		create = h.Engine.CreateTrustedAccount
 		if !h.TrustedAccounts && c.Caller.Kind != web.AdminToken {
@@ -76,7 +76,7 @@ func (h *Handlers) warnOfSharedName(c *web.Call, a *engine.Account, w *jsondec.W
 	if c.Caller.Kind != web.AdminToken {
 		return
 	}
-	all, _, _ := h.Engine.ListAccounts(h.Context, 0, math.MaxInt) // the change is stored either way
+	all, _ := h.Engine.Accounts().List(0, math.MaxInt)
 	if i := slices.IndexFunc(all, func(other engine.Account) bool { return other.Name == a.Name && other.ID != a.ID }); i >= 0 {
 		w.Warn(fmt.Sprintf("the account %s has the name %q too, so commands need an id for either: %s", all[i].ID, a.Name, remedy))
 	}
@@ -105,10 +105,7 @@ func (h *Handlers) ListAccounts(c *web.Call) error {
 	if err != nil {
 		return err
 	}
-	list, next, err := h.Engine.ListAccounts(h.Context, q.From, q.Limit)
-	if err != nil {
-		return err
-	}
+	list, next := h.Engine.Accounts().List(q.From, q.Limit)
 	page := paging.Fill(list, false, showAccount)
 	if page.Cut {
 		next = page.Last.ID
@@ -127,7 +124,7 @@ func (h *Handlers) GetAccount(c *web.Call) error {
 	if err != nil {
 		return problem.ErrNotFound
 	}
-	a, err := h.Engine.Account(h.Context, id)
+	a, err := h.Engine.Accounts().Get(id)
 	if err != nil {
 		return err
 	}
@@ -147,7 +144,7 @@ func (h *Handlers) ChangeAccount(c *web.Call) error {
 	if err != nil {
 		return err
 	}
-	a, err := h.Engine.ChangeAccount(c.Context, id, change)
+	a, err := h.Engine.Accounts().Change(c.Context, id, change)
 	if err != nil {
 		return err
 	}
@@ -179,7 +176,7 @@ func (h *Handlers) DeleteAccount(c *web.Call) error {
 	if err != nil {
 		return problem.ErrNotFound
 	}
-	return c.NoContent(h.Engine.DeleteAccount(c.Context, id))
+	return c.NoContent(h.Engine.Accounts().Delete(c.Context, id))
 }
 
 type accountJSON struct {

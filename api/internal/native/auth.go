@@ -202,7 +202,7 @@ func (h *Handlers) namedAccount(key []byte, u *fasthttp.URI) (engine.AccountID, 
 	if err != nil {
 		return 0, caller, problem.Invalid("account_id", problem.Quote(text), "an id such as acc_...")
 	}
-	_, err = h.Engine.Account(h.Context, id)
+	_, err = h.Engine.Accounts().Get(id)
 	return id, caller, err
 }
 
@@ -281,7 +281,7 @@ func (h *Handlers) authenticate(key []byte) (engine.AccountID, web.Caller, error
 		return k.Account, web.CallerOf(&k), nil
 	}
 	if h.IsAdmin(key) {
-		if _, absent := h.Engine.Account(h.Context, engine.OperatorAccount); absent == nil {
+		if _, absent := h.Engine.Accounts().Get(engine.OperatorAccount); absent == nil {
 			return engine.OperatorAccount, adminCaller, nil
 		}
 	}

@@ -20,7 +20,7 @@ func (h *Handlers) runDelivery(c *web.Call) error {
 	in := c.OptionalBody()
 	change := engine.Change{NextAttemptAt: h.Engine.Now(), CountsRunning: true, KeepRetries: in.Field("keep_retries").Bool()}
 	return h.controlOne(c, in, fasthttp.StatusAccepted, func(_ context.Context, a engine.AccountID, id engine.DeliveryID) (engine.Delivery, error) {
-		return h.Engine.Change(c.Context, a, id, &change)
+		return h.Engine.Jobs().Change(c.Context, a, id, &change)
 	})
 }
 
@@ -35,7 +35,7 @@ func (h *Handlers) changeDelivery(c *web.Call) error {
 	if err != nil {
 		return err
 	}
-	d, err := h.Engine.Change(c.Context, c.Account, id, change)
+	d, err := h.Engine.Jobs().Change(c.Context, c.Account, id, change)
 	if err != nil {
 		return err
 	}
@@ -74,7 +74,7 @@ func (h *Handlers) changeDeliveries(c *web.Call) error {
 	k.filter.warnIfEmpty(warnings)
 	if c.AsksDryRun() {
 		c.Reads = true
-		n, err := h.Engine.CountChanges(h.Context, c.Account, k.filter.Filter, change)
+		n, err := h.Engine.Jobs().CountChanges(h.Context, c.Account, k.filter.Filter, change)
 		if err != nil {
 			return err
 		}
@@ -84,7 +84,7 @@ func (h *Handlers) changeDeliveries(c *web.Call) error {
 		}
 		return jsonenc.RespondLine(c.HTTP, fasthttp.StatusOK, changeCountJSON{true, n.Matched, n.Skipped, n.Reason}, warnings)
 	}
-	j, err := h.Engine.StartChange(c.Context, c.Account, k.filter.Filter, change, k.rate)
+	j, err := h.Engine.Jobs().StartChange(c.Context, c.Account, k.filter.Filter, change, k.rate)
 	if err != nil {
 		return explainJobLimit(err)
 	}

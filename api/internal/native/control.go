@@ -100,13 +100,13 @@ func (h *Handlers) startJob(c *web.Call, k *bulkRequest) error {
 	k.filter.warnIfEmpty(warnings)
 	if c.AsksDryRun() {
 		c.Reads = true
-		n, err := h.Engine.CountMatching(h.Context, c.Account, k.kind, k.filter.Filter)
+		n, err := h.Engine.Jobs().CountMatching(h.Context, c.Account, k.kind, k.filter.Filter)
 		if err != nil {
 			return err
 		}
 		return jsonenc.RespondLine(c.HTTP, fasthttp.StatusOK, dryRunJSON{true, n}, warnings)
 	}
-	j, err := h.Engine.StartJob(c.Context, c.Account, k.kind, k.filter.Filter, k.rate)
+	j, err := h.Engine.Jobs().Start(c.Context, c.Account, k.kind, k.filter.Filter, k.rate)
 	if err != nil {
 		return explainJobLimit(err)
 	}

@@ -24,7 +24,7 @@ func (h *Handlers) AddDomain(c *web.Call) error {
 	if !h.Engine.LooksUp(name) {
 		return problem.RefusedValue("domain", name, "the server sends to no names of private networks: its operator can allow that with --egress-allow")
 	}
-	d, created, err := h.Engine.AddDomain(c.Context, c.Account, name)
+	d, created, err := h.Engine.Accounts().AddDomain(c.Context, c.Account, name)
 	if err != nil {
 		return err
 	}
@@ -42,7 +42,7 @@ func (h *Handlers) VerifyDomain(c *web.Call) error {
 	if err != nil {
 		return err
 	}
-	d, err := h.Engine.VerifyDomain(c.Context, c.Account, name)
+	d, err := h.Engine.Accounts().VerifyDomain(c.Context, c.Account, name)
 	if pending, ok := errors.AsType[*engine.DomainPendingError](err); ok {
 		return &problem.Problem{
 			Status:  fasthttp.StatusConflict,
@@ -60,10 +60,7 @@ func (h *Handlers) VerifyDomain(c *web.Call) error {
 // ListDomains handles GET /v1/domains. The engine limits the domains per account, so there is no
 // paging.
 func (h *Handlers) ListDomains(c *web.Call) error {
-	list, err := h.Engine.Domains(h.Context, c.Account)
-	if err != nil {
-		return err
-	}
+	list := h.Engine.Accounts().Domains(c.Account)
 	type listed struct {
 		domainJSON
 		domainTimesJSON
@@ -78,7 +75,7 @@ func (h *Handlers) GetDomain(c *web.Call) error {
 	if err != nil {
 		return problem.ErrNotFound // no such domain can have been added
 	}
-	d, err := h.Engine.Domain(h.Context, c.Account, name)
+	d, err := h.Engine.Accounts().Domain(c.Account, name)
 	if err != nil {
 		return err
 	}
@@ -91,7 +88,7 @@ func (h *Handlers) DeleteDomain(c *web.Call) error {
 	if err != nil {
 		return problem.ErrNotFound
 	}
-	return c.NoContent(h.Engine.DeleteDomain(c.Context, c.Account, name))
+	return c.NoContent(h.Engine.Accounts().DeleteDomain(c.Context, c.Account, name))
 }
 
 type domainJSON struct {

@@ -23,7 +23,7 @@ func (h *Handlers) ListFailures(c *web.Call) error {
 	if f.Status != 0 && !f.Wants(f.Status) {
 		return problem.Invalid("status", strconv.Quote(f.Status.String()), "retrying, dead_letter or rejected")
 	}
-	page, err := h.Engine.Failures(h.Context, f.account, f.Filter, q.From)
+	page, err := h.Engine.Deliveries().Failures(f.account, f.Filter, q.From)
 	if err != nil {
 		return err
 	}

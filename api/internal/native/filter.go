@@ -151,7 +151,7 @@ func errUnknownName(field, value, detail string) error {
 func (h *Handlers) findApp(a engine.AccountID, ref string) (owner engine.AccountID, id fanout.ID, err error) {
 	accounts := []engine.AccountID{a}
 	if a == engine.AllAccounts {
-		accounts = h.Engine.Accounts()
+		accounts = h.Engine.Accounts().IDs()
 	}
 	for _, a := range accounts {
 		switch app, err := h.Engine.Catalog().App(h.Context, a, ref); {

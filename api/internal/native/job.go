@@ -26,7 +26,7 @@ func (h *Handlers) ListJobs(c *web.Call) error { return h.writeJobs(c, isAny) }
 func (h *Handlers) ListReplays(c *web.Call) error { return h.writeJobs(c, isReplay) }
 
 func (h *Handlers) writeJobs(c *web.Call, shown func(*engine.Job) bool) error {
-	jobs, err := h.Engine.Jobs(h.Context, c.Account)
+	jobs, err := h.Engine.Jobs().List(c.Account)
 	if err != nil {
 		return err
 	}
@@ -69,7 +69,7 @@ func (h *Handlers) stopJob(c *web.Call, shown func(*engine.Job) bool) error {
 			return err
 		}
 	}
-	if j, err = h.Engine.CancelJob(c.Context, c.Account, j.ID); err != nil {
+	if j, err = h.Engine.Jobs().CancelJob(c.Context, c.Account, j.ID); err != nil {
 		return err
 	}
 	return jsonenc.RespondLine(c.HTTP, fasthttp.StatusOK, showJob(&j), w)
@@ -80,7 +80,7 @@ func (h *Handlers) findJob(c *web.Call, shown func(*engine.Job) bool) (engine.Jo
 	if err != nil {
 		return engine.Job{}, problem.ErrNotFound
 	}
-	j, err := h.Engine.Job(h.Context, c.Account, id)
+	j, err := h.Engine.Jobs().Get(c.Account, id)
 	if err == nil && !shown(&j) {
 		err = problem.ErrNotFound
 	}

@@ -23,10 +23,7 @@ var errLastKey = &problem.Problem{
 
 // ListKeys handles GET /v1/keys. The engine limits the keys per account, so there is no paging.
 func (h *Handlers) ListKeys(c *web.Call) error {
-	keys, err := h.Engine.Keys(c.Context, c.Account)
-	if err != nil {
-		return err
-	}
+	keys := h.Engine.Accounts().Keys(c.Account)
 	return writeList(c, jsonenc.Each(keys, showKey), nil, h.warnOfParameters(c))
 }
 
@@ -42,7 +39,7 @@ func (h *Handlers) CreateKey(c *web.Call) error {
 		return err
 	}
 	if c.Caller.Kind == web.APIKey {
-		maker, err := h.Engine.ValidKey(c.Account, c.Caller.Key)
+		maker, err := h.Engine.Accounts().ValidKey(c.Account, c.Caller.Key)
 		if err == nil {
 			err = k.limitTo(&maker)
 		}
@@ -50,7 +47,7 @@ func (h *Handlers) CreateKey(c *web.Call) error {
 			return err
 		}
 	}
-	key, secret, err := h.Engine.CreateKeyWith(c.Context, c.Account, k.KeyOptions)
+	key, secret, err := h.Engine.Accounts().CreateKey(c.Context, c.Account, k.KeyOptions)
 	if err == nil {
 		err = h.confirmOperatorKey(c, &key)
 	}
@@ -77,9 +74,9 @@ func (h *Handlers) confirmOperatorKey(c *web.Call, k *engine.Key) error {
 	err := h.checkKey(c)
 	// A failure to revoke is harmless: the key is never shown.
 	if err != nil && k.Operator {
-		_ = h.Engine.RevokeOperatorToken(c.Context, k.ID)
+		_ = h.Engine.Accounts().RevokeOperatorToken(c.Context, k.ID)
 	} else if err != nil {
-		_ = h.Engine.RevokeKey(c.Context, k.Account, k.ID)
+		_ = h.Engine.Accounts().RevokeKey(c.Context, k.Account, k.ID)
 	}
 	return err
 }
@@ -94,10 +91,10 @@ func (h *Handlers) DeleteKey(c *web.Call) error {
 	if s := string(force); s != "" && s != "true" && s != "false" {
 		return problem.Invalid("force", problem.Quote(force), "true or false")
 	}
-	revoke := h.Engine.RevokeSpareKey
+	revoke := h.Engine.Accounts().RevokeSpareKey
 	// The admin token can create another key, and is itself a key of the operator's account.
 	if string(force) == "true" || c.Caller.IsOperator() || c.Account == engine.OperatorAccount {
-		revoke = h.Engine.RevokeKey
+		revoke = h.Engine.Accounts().RevokeKey
 	}
 	if err = revoke(c.Context, c.Account, id); errors.Is(err, engine.ErrLastKey) {
 		err = errLastKey
@@ -107,7 +104,7 @@ func (h *Handlers) DeleteKey(c *web.Call) error {
 
 // ListOperatorTokens handles GET /v1/operator-tokens. Their number is limited like an account's keys.
 func (h *Handlers) ListOperatorTokens(c *web.Call) error {
-	return writeList(c, jsonenc.Each(h.Engine.OperatorTokens(), showKey), nil, h.warnOfParameters(c))
+	return writeList(c, jsonenc.Each(h.Engine.Accounts().OperatorTokens(), showKey), nil, h.warnOfParameters(c))
 }
 
 type newTokenJSON struct {
@@ -125,7 +122,7 @@ func (h *Handlers) CreateOperatorToken(c *web.Call) error {
 	if !slices.Contains(tokenScopes, k.Scope) {
 		return problem.Invalid("scope", "missing", "one of read, backup")
 	}
-	token, secret, err := h.Engine.CreateOperatorToken(c.Context, k.KeyOptions)
+	token, secret, err := h.Engine.Accounts().CreateOperatorToken(c.Context, k.KeyOptions)
 	if err == nil {
 		err = h.confirmOperatorKey(c, &token)
 	}
@@ -141,7 +138,7 @@ func (h *Handlers) DeleteOperatorToken(c *web.Call) error {
 	if err != nil {
 		return problem.ErrNotFound
 	}
-	return c.NoContent(h.Engine.RevokeOperatorToken(c.Context, id))
+	return c.NoContent(h.Engine.Accounts().RevokeOperatorToken(c.Context, id))
 }
 
 // keyJSON is an API key or an operator token.

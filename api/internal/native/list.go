@@ -81,7 +81,7 @@ func showOwner(c *web.Call, a engine.AccountID) ownerJSON {
 	if !c.Caller.IsOperator() {
 		return ownerJSON{}
 	}
-	owner, _ := c.Engine.Account(c.Context, a) // one that was just deleted has no name
+	owner, _ := c.Engine.Accounts().Get(a) // one that was just deleted has no name
 	return ownerJSON{a.String(), owner.Name}
 }
 

@@ -12,7 +12,7 @@ import (
 
 // getDefaultPolicy handles GET /v1/default-policy.
 func (h *Handlers) getDefaultPolicy(c *web.Call) error {
-	a, err := h.Engine.Account(h.Context, c.Account)
+	a, err := h.Engine.Accounts().Get(c.Account)
 	if err != nil {
 		return err
 	}
@@ -26,7 +26,7 @@ func (h *Handlers) changeDefaultPolicy(c *web.Call) error {
 		changed  engine.Policy
 		warnings jsondec.Warnings
 	)
-	err := h.Engine.ChangeDefaultPolicy(c.Context, c.Account, func(current *engine.Policy) (_ *engine.Policy, err error) {
+	err := h.Engine.Accounts().ChangeDefaultPolicy(c.Context, c.Account, func(current *engine.Policy) (_ *engine.Policy, err error) {
 		changed, warnings, err = h.Sends.ReadPolicy(c.HTTP.PostBody(), current)
 		return &changed, err
 	})
@@ -38,7 +38,7 @@ func (h *Handlers) changeDefaultPolicy(c *web.Call) error {
 
 // deleteDefaultPolicy handles DELETE /v1/default-policy, and returns 204 even if there is none.
 func (h *Handlers) deleteDefaultPolicy(c *web.Call) error {
-	return c.NoContent(h.Engine.ChangeDefaultPolicy(c.Context, c.Account, func(*engine.Policy) (*engine.Policy, error) { return nil, nil }))
+	return c.NoContent(h.Engine.Accounts().ChangeDefaultPolicy(c.Context, c.Account, func(*engine.Policy) (*engine.Policy, error) { return nil, nil }))
 }
 
 // policyJSON is a policy. In a schedule it has no source.

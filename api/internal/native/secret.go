@@ -14,7 +14,7 @@ import (
 
 // GetSigningSecret handles GET /v1/signing-secret.
 func (h *Handlers) GetSigningSecret(c *web.Call) error {
-	secret, err := h.Engine.SigningSecret(h.Context, c.Account)
+	secret, err := h.Engine.Accounts().SigningSecret(c.Account)
 	if err != nil {
 		return err
 	}
@@ -42,7 +42,7 @@ func (h *Handlers) RotateSigningSecret(c *web.Call) error {
 	if err != nil {
 		return err
 	}
-	created, err := h.Engine.RotateSigningSecret(c.Context, c.Account, overlap)
+	created, err := h.Engine.Accounts().RotateSigningSecret(c.Context, c.Account, overlap)
 	if err != nil {
 		return err
 	}
@@ -62,7 +62,7 @@ func (h *Handlers) setSigningSecret(c *web.Call) error {
 	case engine.CheckSigningSecret(secret) != nil, strings.ContainsAny(secret, "\r\n"): // base64 ignores line breaks
 		return problem.Refused("signing_secret", `it must be "whsec_" and base64 of 24 to 64 bytes, in one line`)
 	}
-	set, err := h.Engine.SetSigningSecret(c.Context, c.Account, secret, overlap)
+	set, err := h.Engine.Accounts().SetSigningSecret(c.Context, c.Account, secret, overlap)
 	if err != nil {
 		return err
 	}

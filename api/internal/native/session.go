@@ -112,7 +112,7 @@ func (h *Handlers) writeSession(c *web.Call, key []byte, unknown error, w *jsond
 		ref = session.KeyRef{Account: uint64(k.Account), Key: uint64(k.ID)}
 		v.Scope, v.Payloads, v.Key = web.CallerOf(&k).Scope, !k.NoPayloads, new(showKey(&k))
 		if !k.Operator {
-			a, err := h.Engine.Account(h.Context, k.Account)
+			a, err := h.Engine.Accounts().Get(k.Account)
 			if err != nil {
 				return ref, err
 			}
@@ -143,5 +143,5 @@ func (h *Handlers) keyHash(ref session.KeyRef) (session.Hash, bool) {
 	if hash := h.AdminHash.Load(); hash != nil && ref == (session.KeyRef{}) {
 		return *hash, true
 	}
-	return h.Engine.KeyHash(engine.AccountID(ref.Account), engine.KeyID(ref.Key))
+	return h.Engine.Accounts().KeyHash(engine.AccountID(ref.Account), engine.KeyID(ref.Key))
 }

@@ -76,7 +76,7 @@ func listDeadLetters(c *web.Call) error {
 	if err != nil {
 		return err
 	}
-	s := scan{filter: f, call: c, store: c.Engine, within: engine.Filter{Dead: true, Since: f.since, Until: f.until}, pages: listPages}
+	s := scan{filter: f, call: c, controlMatching: c.Engine.Jobs().ControlMatching, within: engine.Filter{Dead: true, Since: f.since, Until: f.until}, pages: listPages}
 	var found []engine.Delivery
 	next, err := s.run(func(d *engine.Delivery) (bool, error) {
 		if len(found) == f.count {
@@ -107,7 +107,7 @@ func deleteDeadLetter(c *web.Call) error {
 	if err != nil {
 		return err
 	}
-	deleted, err := c.Engine.ControlDeliveries(c.Context, c.Account, engine.JobPurge, []engine.DeliveryID{d.ID})
+	deleted, err := c.Engine.Jobs().Control(c.Context, c.Account, engine.JobPurge, []engine.DeliveryID{d.ID})
 	if err == nil && len(deleted) == 0 {
 		err = errNoDeadLetter
 	}

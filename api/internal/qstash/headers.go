@@ -88,7 +88,7 @@ func upper(text []byte) []byte {
 // forward adds a header for the destination. /v2 has no warnings, so it refuses credentials that
 // /v1 would drop.
 func (d *draft) forward(name, value []byte) error {
-	if weburl.IsCredential(string(name)) && !d.api.Engine.Trusted(d.call.Account) {
+	if weburl.IsCredential(string(name)) && !d.api.Engine.Accounts().IsTrusted(d.call.Account) {
 		return &problem.Problem{
 			Status:  fasthttp.StatusForbidden,
 			Message: "only a trusted account can forward the header " + string(name),

@@ -10,7 +10,7 @@ import (
 
 // GetKeys handles GET /v2/keys, and GET /v1/qstash-keys.
 func GetKeys(c *web.Call) error {
-	keys, err := c.Engine.QStashKeys(c.Context, c.Account)
+	keys, err := c.Engine.Catalog().QStashKeys(c.Context, c.Account)
 	if err != nil {
 		return err
 	}
@@ -19,7 +19,7 @@ func GetKeys(c *web.Call) error {
 
 // RotateKeys handles POST /v2/keys/rotate, and POST /v1/qstash-keys/rotate.
 func RotateKeys(c *web.Call) error {
-	keys, err := c.Engine.RotateQStashKeys(c.Context, c.Account)
+	keys, err := c.Engine.Catalog().RotateQStashKeys(c.Context, c.Account)
 	if err != nil {
 		return err
 	}

@@ -131,7 +131,7 @@ func readLog(c *web.Call) (data []jsonenc.Raw, _ cursorJSON, _ error) {
 		return nil, cursorJSON{}, err
 	}
 	within := engine.Filter{Pending: len(states) == 1 && states[stateInProgress], UpdatedSince: f.since, Until: f.until}
-	s := scan{filter: f, call: c, store: c.Engine, within: within, pages: listPages}
+	s := scan{filter: f, call: c, controlMatching: c.Engine.Jobs().ControlMatching, within: within, pages: listPages}
 	byURL := f.cutURLFields() // a change of target gives the entries of one message different URLs
 	var found []logEntry
 	next, err := s.run(func(d *engine.Delivery) (bool, error) {

@@ -43,7 +43,7 @@ var errNotPending = &problem.Problem{Status: fasthttp.StatusNotFound, Message: "
 func runMessage(c *web.Call) error {
 	d, err := findMessage(c, engine.ReadOptions{})
 	if err == nil {
-		_, err = c.Engine.Change(c.Context, c.Account, d.ID, &engine.Change{NextAttemptAt: c.Engine.Now(), CountsRunning: true})
+		_, err = c.Engine.Jobs().Change(c.Context, c.Account, d.ID, &engine.Change{NextAttemptAt: c.Engine.Now(), CountsRunning: true})
 	}
 	if _, finished := errors.AsType[*engine.ChangeRefusedError](err); finished {
 		return errNotPending

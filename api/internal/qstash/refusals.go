@@ -79,7 +79,7 @@ func (a *API) publicReason(err error) string {
 // ReportRefusals reports the accounts whose batches or URL groups have had refused messages.
 func (a *API) ReportRefusals(s *condition.Survey) error {
 	for id, run := range a.refusals.current(s.Now) {
-		owner, err := a.Engine.Account(a.Context, id)
+		owner, err := a.Engine.Accounts().Get(id)
 		if isDeleted := err != nil; isDeleted || s.Account != 0 && s.Account != uint64(id) {
 			continue
 		}

@@ -49,12 +49,8 @@ func above(id engine.DeliveryID) engine.DeliveryID {
 	return id
 }
 
-// A messageStore is the part of the engine that scans use.
-type messageStore interface {
-	Delivery(context.Context, engine.AccountID, engine.DeliveryID, engine.ReadOptions) (engine.Delivery, error)
-	Deliveries(ctx context.Context, a engine.AccountID, f engine.Filter, after engine.DeliveryID, limit int) (engine.Page, error)
-	ControlMatching(context.Context, engine.AccountID, job.Request) (changed []engine.DeliveryID, next engine.DeliveryID, err error)
-}
+// A controlFunc is the ControlMatching of the engine's jobs.
+type controlFunc func(context.Context, engine.AccountID, job.Request) (changed []engine.DeliveryID, next engine.DeliveryID, err error)
 
 // One of the engine's pages examines at most pageRows deliveries. A list reads a bounded number
 // of them, and then responds with a cursor.
@@ -66,10 +62,10 @@ const (
 // A scan visits the messages that match a filter, newest first.
 type scan struct {
 	*filter
-	call   *web.Call
-	store  messageStore
-	within engine.Filter // narrows the engine's list
-	pages  int
+	call            *web.Call
+	controlMatching controlFunc
+	within          engine.Filter // narrows the engine's list
+	pages           int
 }
 
 // run calls visit for one message after another, until visit declines one or the scan has read its
@@ -100,7 +96,7 @@ func (s *scan) run(visit func(*engine.Delivery) (taken bool, err error)) (next e
 func (s *scan) readPage(after engine.DeliveryID, limit int) (page engine.Page, _ error) {
 	c := s.call
 	if s.ids == nil {
-		return s.store.Deliveries(c.Context, c.Account, s.within, after, limit)
+		return c.Engine.Deliveries().List(c.Account, s.within, after, limit)
 	}
 	slices.SortFunc(s.ids, func(a, b engine.DeliveryID) int { return bytes.Compare(b[:], a[:]) })
 	s.ids = slices.Compact(s.ids)
@@ -108,7 +104,7 @@ func (s *scan) readPage(after engine.DeliveryID, limit int) (page engine.Page, _
 		if !after.IsZero() && bytes.Compare(id[:], after[:]) >= 0 {
 			continue
 		}
-		switch d, err := s.store.Delivery(c.Context, c.Account, id, engine.ReadOptions{}); {
+		switch d, err := s.call.Engine.Delivery(c.Context, c.Account, id, engine.ReadOptions{}); {
 		case errors.Is(err, engine.ErrNotFound):
 		case err != nil:
 			return page, err
@@ -122,7 +118,7 @@ func (s *scan) readPage(after engine.DeliveryID, limit int) (page engine.Page, _
 // control cancels, replays or purges the scan's messages, until it has changed limit of them.
 // Replays go oldest first. It returns their ids, and the cursor for the rest.
 func (s *scan) control(kind engine.JobKind, limit int) (changed []engine.DeliveryID, next engine.DeliveryID, err error) {
-	return s.store.ControlMatching(s.call.Context, s.call.Account, job.Request{
+	return s.controlMatching(s.call.Context, s.call.Account, job.Request{
 		Kind: kind, Filter: s.within, IDs: s.ids, Match: s.matches, After: s.cursor.id, Limit: limit,
 	})
 }
@@ -133,5 +129,5 @@ func newBulkScan(c *web.Call) (*scan, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &scan{filter: f, call: c, store: c.Engine, within: engine.Filter{Since: f.since, Until: f.until}}, nil
+	return &scan{filter: f, call: c, controlMatching: c.Engine.Jobs().ControlMatching, within: engine.Filter{Since: f.since, Until: f.until}}, nil
 }

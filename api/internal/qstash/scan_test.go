@@ -15,7 +15,6 @@ import (
 
 // A sparseStore is a backlog that takes several requests, each of which finds some pending messages.
 type sparseStore struct {
-	messageStore
 	pending []int // of each request
 }
 
@@ -37,7 +36,7 @@ func (s *sparseStore) cancel(t *testing.T, query string) (body string, requests 
 		c := &web.Call{Env: &web.Env{}, HTTP: &ctx}
 		f, err := readBulkFilter(c)
 		must.NoError(t, err)
-		must.NoError(t, (&scan{filter: f, call: c, store: s}).cancel())
+		must.NoError(t, (&scan{filter: f, call: c, controlMatching: s.ControlMatching}).cancel())
 		if requests > 20 {
 			t.Fatal("the redirects do not end")
 		}

@@ -2,7 +2,6 @@ package sendreq
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"strconv"
 	"strings"
@@ -40,7 +39,7 @@ func (r *Request) accountPolicy() *engine.Policy {
 	if r.parser.Engine == nil {
 		return nil
 	}
-	a, _ := r.parser.Engine.Account(context.Background(), r.account) // the engine refuses a deleted account
+	a, _ := r.parser.Engine.Accounts().Get(r.account) // the engine refuses a deleted account
 	return a.DefaultPolicy
 }
 

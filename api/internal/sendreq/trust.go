@@ -10,7 +10,9 @@ import (
 
 // trusted reports whether the sender may use private targets and send credentials; see
 // engine.Account. Only sends that need this pay for the lookup.
-func (r *Request) trusted() bool { return r.parser.Engine != nil && r.parser.Engine.Trusted(r.account) }
+func (r *Request) trusted() bool {
+	return r.parser.Engine != nil && r.parser.Engine.Accounts().IsTrusted(r.account)
+}
 
 // trustedTarget parses the target of a trusted account. A user name and password in the
 // URL become the header Authorization, unless the send has one.

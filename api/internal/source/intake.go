@@ -56,7 +56,7 @@ func (in *intake) err() error {
 	if err := in.inlet.Err(); err != nil {
 		return err
 	}
-	if _, err := in.call.Engine.Account(in.call.Context, in.call.Account); err != nil {
+	if _, err := in.call.Engine.Accounts().Get(in.call.Account); err != nil {
 		return errAccountDeleted
 	}
 	return nil
@@ -68,8 +68,8 @@ var errAccountDeleted = errors.New("its account was deleted")
 func findAccount(env *web.Env, ref string) (engine.AccountID, error) {
 	var found []engine.AccountID
 	var names []string
-	for _, id := range env.Engine.Accounts() {
-		a, err := env.Engine.Account(env.Context, id)
+	for _, id := range env.Engine.Accounts().IDs() {
+		a, err := env.Engine.Accounts().Get(id)
 		if err != nil || id == engine.OperatorAccount {
 			continue
 		}

@@ -62,7 +62,7 @@ func (set *Set) Search(ctx context.Context, q *search.Query, apps []string, foun
 // search reports a failure in the result, so that the other places are still searched.
 func (s *Source) search(ctx context.Context, terms search.Terms, apps []string, limit int) *search.Result {
 	found := &search.Result{Complete: true}
-	owner, _ := s.env.Engine.Account(ctx, s.accountID()) // without it, control fails
+	owner, _ := s.env.Engine.Accounts().Get(s.accountID()) // without it, control fails
 	visit := func(it *item) bool {
 		h, ok := s.match(it, terms)
 		h.Account = (search.Owner{ID: owner.ID.String(), Name: owner.Name})

@@ -89,7 +89,7 @@ func openShop(t *testing.T) *shop {
 	t.Cleanup(tr.Close)
 	s := &shop{t: t, fs: vfs.NewCrashableMem(), options: engine.Options{Transport: tr, DevLoopback: true, Logger: quiet, LogSegmentBytes: 1 << 20}}
 	s.open()
-	made, err := s.env.Engine.CreateAccount(t.Context(), "shop")
+	made, err := s.env.Engine.Accounts().Create(t.Context(), "shop")
 	must.NoError(t, err)
 	s.account = made.Account.ID
 	_, _, err = s.env.Engine.Catalog().CreateApp(t.Context(), s.account, fanout.App{Name: "Acme", UID: "acme"}, false)
@@ -132,7 +132,7 @@ func (s *shop) drain() {
 
 // keys returns the idempotency keys of the deliveries, the oldest first.
 func (s *shop) keys() (keys []string) {
-	page, err := s.env.Engine.Deliveries(s.t.Context(), s.account, engine.Filter{}, engine.DeliveryID{}, 100)
+	page, err := s.env.Engine.Deliveries().List(s.account, engine.Filter{}, engine.DeliveryID{}, 100)
 	must.NoError(s.t, err)
 	for _, d := range slices.Backward(page.Deliveries) {
 		keys = append(keys, d.IdempotencyKey)
@@ -260,7 +260,7 @@ func TestRowsWaitInOrderForARateLimitOrASuspension(t *testing.T) {
 	}
 	transfer := func(change engine.AccountChange, wantLeft int, reason string) {
 		t.Helper()
-		_, err := s.env.Engine.ChangeAccount(t.Context(), s.account, change)
+		_, err := s.env.Engine.Accounts().Change(t.Context(), s.account, change)
 		must.NoError(t, err)
 		in, err := s.openIntake()
 		must.NoError(t, err)
@@ -282,7 +282,7 @@ func TestRowsOfADeletedAccountWait(t *testing.T) {
 	s := openShop(t)
 	in, err := s.openIntake()
 	must.NoError(t, err)
-	must.NoError(t, s.env.Engine.DeleteAccount(t.Context(), s.account))
+	must.NoError(t, s.env.Engine.Accounts().Delete(t.Context(), s.account))
 	s.insert("", `{"target":"https://192.0.2.1/"}`)
 	if v, _ := in.accept(t.Context(), slices.Clone(s.table.rows)); v.firstLeft == nil {
 		t.Errorf("a batch that was read before the deletion: %+v", v)

@@ -58,7 +58,7 @@ func (t *Tokens) requestedOrg(orgID, accountID *string) (string, error) {
 	if err != nil || a == engine.OperatorAccount {
 		return "", problem.Invalid("account_id", problem.Quote([]byte(*accountID)), "an id such as acc_..., other than the operator's")
 	}
-	if _, err := t.env.Engine.Account(t.env.Context, a); err != nil {
+	if _, err := t.env.Engine.Accounts().Get(a); err != nil {
 		return "", err
 	}
 	return t.env.Engine.Catalog().OrgName(t.env.Context, a)

@@ -33,7 +33,7 @@ func (e *Env) AllowSendBody(limit BodyLimit, caller *Caller, err error) (BodyLim
 
 // CheckSuspended returns engine.ErrSuspended for a suspended account.
 func (e *Env) CheckSuspended(id engine.AccountID) error {
-	if owner, err := e.Engine.Account(e.Context, id); err == nil && owner.Suspended {
+	if owner, err := e.Engine.Accounts().Get(id); err == nil && owner.Suspended {
 		return engine.ErrSuspended
 	}
 	return nil

@@ -11,5 +11,5 @@ func (c *Core) CustomerOf(a account.ID, destination string) *customer.Report {
 	if c.Customers == nil {
 		return nil
 	}
-	return c.Customers.OfDestination(uint64(a), destination)
+	return c.Customers(uint64(a), destination)
 }

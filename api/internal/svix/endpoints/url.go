@@ -42,7 +42,7 @@ func checkURL(c *rest.Call, raw string) (t engine.Target, userInfo, reason strin
 		reason = "must begin with https:// (endpoint_https_only)"
 	case c.HTTPSOnly && t.Scheme != "https":
 		reason = "must begin with https:// (endpoint_https_only, the server's --svix-https-only)"
-	case !c.Engine.Trusted(c.Account):
+	case !c.Engine.Accounts().IsTrusted(c.Account):
 		if _, err := c.Targets.Parse(strings.TrimSuffix(t.URL, t.URI)); err != nil {
 			reason = whyUntrusted(c, err)
 		}

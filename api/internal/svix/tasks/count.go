@@ -47,7 +47,7 @@ type countJSON struct {
 // count responds with the size of one part of a selection.
 func count(c *rest.Call, sel fanout.Selection, from delivery.ID) error {
 	c.Reads, c.ResponseStored = true, true
-	n, err := c.Engine.Tasks().Count(c.Account, sel, from)
+	n, err := c.Engine.Jobs().Tasks().Count(c.Account, sel, from)
 	if err != nil {
 		return err
 	}

@@ -63,7 +63,7 @@ func bulkReplay(c *rest.Call) error {
 
 // expungeAll starts to expunge the messages of an application.
 func expungeAll(c *rest.Call) error {
-	j, err := c.Engine.Tasks().Start(c.Context, c.Account, fanout.Selection{Kind: fanout.Stored, App: c.App.ID})
+	j, err := c.Engine.Jobs().Tasks().Start(c.Context, c.Account, fanout.Selection{Kind: fanout.Stored, App: c.App.ID})
 	if err != nil {
 		return err
 	}
@@ -94,7 +94,7 @@ func start(c *rest.Call, sel fanout.Selection) error {
 	if isDry {
 		return count(c, sel, from)
 	}
-	j, err := c.Engine.Tasks().Start(c.Context, c.Account, sel)
+	j, err := c.Engine.Jobs().Tasks().Start(c.Context, c.Account, sel)
 	if err != nil {
 		return err
 	}

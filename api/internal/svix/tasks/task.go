@@ -49,7 +49,7 @@ func list(c *rest.Call) error {
 	if err := c.Err(); err != nil {
 		return err
 	}
-	page := c.Engine.Tasks().List(c.Account, scope(c), func(j *engine.Job) bool {
+	page := c.Engine.Jobs().Tasks().List(c.Account, scope(c), func(j *engine.Job) bool {
 		return isVisible(c, j) && (status == "" || status == statuses[j.Status]) && (kind == "" || kind == j.Messages.Kind.String()) &&
 			(!byEndpoint || endpoint == j.Messages.Endpoint)
 	}, cursor)
@@ -75,7 +75,7 @@ func cancel(c *rest.Call) error {
 			return err
 		}
 	}
-	if _, err := c.Engine.CancelJob(c.Context, c.Account, j.ID); errors.Is(err, engine.ErrFinished) {
+	if _, err := c.Engine.Jobs().CancelJob(c.Context, c.Account, j.ID); errors.Is(err, engine.ErrFinished) {
 		c.Reads = true
 	} else if err != nil {
 		return err
@@ -88,7 +88,7 @@ func find(c *rest.Call) (engine.Job, error) {
 	if !ok {
 		return engine.Job{}, rest.ErrNotFound
 	}
-	j, err := c.Engine.Tasks().Get(c.Account, scope(c), id)
+	j, err := c.Engine.Jobs().Tasks().Get(c.Account, scope(c), id)
 	if err == nil && !isVisible(c, &j) {
 		err = rest.ErrNotFound
 	}

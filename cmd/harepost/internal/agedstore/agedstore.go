@@ -66,7 +66,7 @@ func Write(ctx context.Context, o bench.AgedOptions) (key string, err error) {
 		return "", err
 	}
 	defer func() { err = errors.Join(err, w.engine.Close()) }()
-	account, err := w.engine.CreateAccount(ctx, "bench")
+	account, err := w.engine.Accounts().Create(ctx, "bench")
 	if err != nil {
 		return "", err
 	}

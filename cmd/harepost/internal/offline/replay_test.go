@@ -47,7 +47,7 @@ func recordHistory(t *testing.T) (history []state.Entry) {
 	e, err := engine.Open("data", engine.Options{FS: fs, Transport: tr, Keyring: keys, DevLoopback: true, Logger: quiet, LogSegmentBytes: 256 << 10})
 	must.NoError(t, err)
 	defer e.Close()
-	a, err := e.CreateAccount(t.Context(), "test")
+	a, err := e.Accounts().Create(t.Context(), "test")
 	must.NoError(t, err)
 	for i := range sends {
 		r, err := e.Send(t.Context(), a.Account.ID, &engine.Send{

@@ -14,7 +14,6 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/datadir"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 	"github.com/harepost/harepost/engine"
-	"github.com/harepost/harepost/internal/audit"
 )
 
 // A devAccount is the account that serve --dev creates for the developer. The engine stores only a
@@ -40,13 +39,12 @@ func openDevAccount(ctx context.Context, e *engine.Engine, dataDir string) (a de
 	} else if !errors.Is(err, engine.ErrUnauthorized) {
 		return a, 0, "", fmt.Errorf("dev account: %w", err)
 	}
-	ctx = audit.WithActor(ctx, audit.Actor{Type: audit.Server}) // so that a new server starts its trail
 	// The file is written after the key is durable. A crash in between only leaves an unused key.
 	if id, note = findDevAccount(ctx, e, a); id != 0 {
-		_, a.APIKey, err = e.CreateKey(ctx, id)
+		_, a.APIKey, err = e.Accounts().CreateKey(ctx, id, engine.KeyOptions{})
 	} else {
 		var made engine.NewAccount
-		made, err = e.CreateAccount(ctx, devAccountName)
+		made, err = e.Accounts().Create(ctx, devAccountName)
 		id, a.APIKey = made.Account.ID, made.APIKey
 	}
 	if err != nil {
@@ -59,7 +57,7 @@ func openDevAccount(ctx context.Context, e *engine.Engine, dataDir string) (a de
 // findDevAccount returns the account to use when kept's key is invalid, or 0 if there is none.
 func findDevAccount(ctx context.Context, e *engine.Engine, kept devAccount) (id engine.AccountID, note string) {
 	if id, err := engine.ParseAccountID(kept.AccountID); err == nil {
-		if _, err := e.Account(ctx, id); err == nil {
+		if _, err := e.Accounts().Get(id); err == nil {
 			return id, fmt.Sprintf("The key of %s was revoked: this is a new one, for the same account.", kept.AccountID)
 		}
 	}
@@ -81,8 +79,8 @@ func findDevAccount(ctx context.Context, e *engine.Engine, kept devAccount) (id 
 // oldestNamed returns the oldest account with the given name, or 0.
 func oldestNamed(ctx context.Context, e *engine.Engine, name string) (oldest engine.AccountID) {
 	var since time.Time
-	for _, id := range e.Accounts() {
-		a, err := e.Account(ctx, id)
+	for _, id := range e.Accounts().IDs() {
+		a, err := e.Accounts().Get(id)
 		if err == nil && a.Name == name && (oldest == 0 || a.CreatedAt.Before(since)) {
 			oldest, since = id, a.CreatedAt
 		}
@@ -135,7 +133,7 @@ func (srv *Server) showDevAccount(sh *terminal.Shell) error {
 	if err != nil {
 		return err
 	}
-	secret, err := srv.engine.SigningSecret(ctx, id)
+	secret, err := srv.engine.Accounts().SigningSecret(id)
 	if err != nil {
 		return fmt.Errorf("dev account: %w", err)
 	}

@@ -65,7 +65,7 @@ func (r *reloader) reload(ctx context.Context) {
 			r.log.Error("a file was not reloaded, its old content stays in use", "error", err)
 		}
 	}
-	if err := r.engine.SetOperatorSecrets(ctx, r.adminToken, r.eventSecret); err != nil {
+	if err := r.engine.Accounts().SetOperatorSecrets(ctx, r.adminToken, r.eventSecret); err != nil {
 		r.log.Error("the operator's account may still have its old keys and secret: reload again", "error", err)
 	}
 	cfg := r.cfg

@@ -62,7 +62,7 @@ func TestListSortedByPendingFindsLargestBacklogsAnywhere(t *testing.T) {
 			w.sched.Add(scheduler.LaneKey{Account: firstLane.Account, Destination: id}, it, w.added, w.now())
 		}
 	}
-	page, _, err := w.service.Destinations(account.ID(firstLane.Account), DestinationQuery{ByPending: true, Limit: len(want)})
+	page, _, err := w.service.List(account.ID(firstLane.Account), DestinationQuery{ByPending: true, Limit: len(want)})
 	must.NoError(t, err)
 	if !slices.EqualFunc(page, want, func(d Destination, id uint64) bool { return d.ID == id }) {
 		t.Errorf("got %+v, want the ids %v", page, want)
@@ -76,7 +76,7 @@ func BenchmarkListOf100000Destinations(b *testing.B) {
 	} {
 		b.Run(name, func(b *testing.B) {
 			for q.Limit = 50; b.Loop(); {
-				_, _, err := w.service.Destinations(account.ID(firstLane.Account), q)
+				_, _, err := w.service.List(account.ID(firstLane.Account), q)
 				must.NoError(b, err)
 			}
 		})

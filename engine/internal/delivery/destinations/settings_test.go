@@ -15,18 +15,18 @@ func TestPausedDestinationIsListedAndCountsAgainstLimit(t *testing.T) {
 	a := coretest.NewAccount(t, c)
 	coretest.Accept(t, c, a, "x")
 	pause := DestinationChange{Paused: new(true)}
-	_, err := s.ChangeDestinations(t.Context(), a, DestinationRef{Host: coretest.Target.Host}, pause)
+	_, err := s.Change(t.Context(), a, DestinationRef{Host: coretest.Target.Host}, pause)
 	if err != nil {
 		t.Fatal(err)
 	}
-	list, _, err := s.Destinations(a, DestinationQuery{State: PausedDestination, Limit: 10})
+	list, _, err := s.List(a, DestinationQuery{State: PausedDestination, Limit: 10})
 	if err != nil || len(list) != 1 || list[0].Name.Host() != coretest.Target.Host || list[0].Pending != 1 {
 		t.Errorf("paused destinations: %+v, %v; want the target with 1 pending", list, err)
 	}
-	if _, err := s.ChangeDestinations(t.Context(), a, DestinationRef{FlowKey: "k"}, DestinationChange{Rate: new(1.0)}); !errors.Is(err, core.ErrTooMany) {
+	if _, err := s.Change(t.Context(), a, DestinationRef{FlowKey: "k"}, DestinationChange{Rate: new(1.0)}); !errors.Is(err, core.ErrTooMany) {
 		t.Errorf("setting above the limit: %v, want ErrTooMany", err)
 	}
-	if _, err := s.ChangeDestinations(t.Context(), a, DestinationRef{FlowKey: "k"}, pause); err != nil {
+	if _, err := s.Change(t.Context(), a, DestinationRef{FlowKey: "k"}, pause); err != nil {
 		t.Errorf("pause above the limit: %v", err)
 	}
 }

@@ -12,7 +12,8 @@ import (
 // maxMissed bounds the application's messages that Missed reads.
 const maxMissed = 1000
 
-// Missed implements customer.Service.
+// Missed counts the messages that an endpoint has skipped because it was disabled until a time, and
+// returns when the oldest came. If there may be more, since is zero.
 func (s *Service) Missed(of uint64, app, endpoint [20]byte, until time.Time) (n int, since time.Time, err error) {
 	view, err := s.catalog.ViewByID(account.ID(of), app)
 	if err != nil || view.Endpoint(endpoint) == nil {

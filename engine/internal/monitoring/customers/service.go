@@ -22,7 +22,7 @@ import (
 	"github.com/harepost/harepost/internal/weburl"
 )
 
-// A Service implements customer.Service. It is safe for concurrent use.
+// A Service names customers, and judges the health of their endpoints. It is safe for concurrent use.
 type Service struct {
 	core         *core.Core
 	catalog      *catalog.Service
@@ -140,7 +140,7 @@ func nameEndpoint(ep *fanout.Endpoint) customer.Endpoint {
 	return customer.Endpoint{ID: fanout.EndpointPrefix.Format(ep.ID), UID: ep.UID, URL: url}
 }
 
-// Subscribers implements customer.Service.
+// Subscribers counts the account's endpoints that have chosen an event type by name. It reads all.
 func (s *Service) Subscribers(of uint64, eventType string) (n int, err error) {
 	a := account.ID(of)
 	err = s.catalog.EachEndpoint(a, func(record.EndpointSummary) bool { return true }, func(ep *fanout.Endpoint) {

@@ -325,7 +325,7 @@ func (ev *event) lane() state.Lane {
 // are stored and replicated as deliveries, so they need no format of their own.
 func (r *Reporter) recall(now time.Time) error {
 	return r.eachStored(delivery.Filter{Label: conditionLabel}, func(item *delivery.Delivery) error {
-		d, err := r.reads.Delivery(core.OperatorAccount, item.ID, reads.ReadOptions{Payload: true})
+		d, err := r.reads.Get(core.OperatorAccount, item.ID, reads.ReadOptions{Payload: true})
 		if err != nil && !errors.Is(err, core.ErrNotFound) {
 			return err
 		}

@@ -85,7 +85,7 @@ func (r *Reporter) hurry(ctx context.Context, d *delivery.Delivery, f followers,
 func (r *Reporter) eachStored(f delivery.Filter, fn func(*delivery.Delivery) error) error {
 	var after delivery.ID
 	for listed := 0; r.opts.Target != nil && listed < maxRecalled; listed += recallPage {
-		page, err := r.reads.Deliveries(core.OperatorAccount, f, after, recallPage)
+		page, err := r.reads.List(core.OperatorAccount, f, after, recallPage)
 		if err != nil {
 			return err
 		}

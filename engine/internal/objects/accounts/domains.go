@@ -33,7 +33,8 @@ func (e *DomainPendingError) Error() string {
 	return fmt.Sprintf("domain %s is pending: %s", e.Domain.Name, e.Detail)
 }
 
-// AddDomain adds a destination domain, given its normalized name.
+// AddDomain adds a destination domain, given its normalized name. If the account already has the
+// domain, AddDomain returns it and created is false.
 func (s *Service) AddDomain(ctx context.Context, a account.ID, name string) (d account.Domain, created bool, err error) {
 	fresh, err := account.NewDomain(rand.Reader, a, name, s.core.Timestamp())
 	if err != nil {
@@ -58,7 +59,9 @@ func (s *Service) AddDomain(ctx context.Context, a account.ID, name string) (d a
 	return fresh, true, nil
 }
 
-// VerifyDomain marks a domain as verified if its TXT record exists.
+// VerifyDomain marks a domain as verified if its TXT record exists. A verified domain is not
+// checked again. The error is ErrNotFound, or a [*DomainPendingError] that describes the result of
+// the lookup.
 func (s *Service) VerifyDomain(ctx context.Context, a account.ID, name string) (account.Domain, error) {
 	d, ok := s.core.State().Directory().Domain(a, name)
 	if !ok {
@@ -135,7 +138,8 @@ func lookupDetail(name string, err error) string {
 	return fmt.Sprintf("looking up %s%s failed: %s; try again later", ChallengeLabel, name, reason)
 }
 
-// DeleteDomain removes a domain.
+// DeleteDomain removes a domain. Pending deliveries to it are rejected when their next attempt is
+// due.
 func (s *Service) DeleteDomain(ctx context.Context, a account.ID, name string) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()

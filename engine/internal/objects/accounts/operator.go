@@ -19,7 +19,8 @@ type operatorSecrets struct {
 	eventSecret string
 }
 
-// SetOperatorSecrets replaces Options.AdminToken and Options.EventSecret.
+// SetOperatorSecrets replaces Options.AdminToken and Options.EventSecret. A leader applies
+// them to the operator's account before it returns, a follower when it becomes the leader.
 func (s *Service) SetOperatorSecrets(ctx context.Context, adminToken, eventSecret string) error {
 	if err := CheckSigningSecret(eventSecret); eventSecret != "" && err != nil {
 		return fmt.Errorf("engine: events secret: %w", err)

@@ -24,7 +24,9 @@ func isOperatorToken(k account.Key) bool {
 // OperatorTokens returns the operator tokens, oldest first.
 func (s *Service) OperatorTokens() []Key { return s.list(core.OperatorAccount, isOperatorToken) }
 
-// CreateOperatorToken creates an operator token, and the operator's account if that is missing.
+// CreateOperatorToken is like CreateKey for a token that reads or backs up the whole server. The
+// token belongs to OperatorAccount, which it creates if needed, and is revoked when
+// Options.AdminToken changes.
 func (s *Service) CreateOperatorToken(ctx context.Context, o account.KeyOptions) (Key, string, error) {
 	if o.Scope == account.ScopeBackup && o.NoPayloads {
 		return Key{}, "", &fanout.FieldError{Field: "payloads", Reason: "it is false, but a backup contains the payloads; leave it out"}
@@ -65,7 +67,7 @@ func (s *Service) prepareForToken(ctx context.Context) error {
 	return s.bindOperatorKeys(ctx, term, *s.operator.adminToken)
 }
 
-// RevokeOperatorToken revokes an operator token with immediate effect.
+// RevokeOperatorToken revokes an operator token with immediate effect, or returns ErrNotFound.
 func (s *Service) RevokeOperatorToken(ctx context.Context, id account.KeyID) error {
 	return s.revoke(ctx, core.OperatorAccount, id, isOperatorToken, false)
 }

@@ -17,7 +17,11 @@ type Rotation struct {
 	PreviousExpireAt time.Time // when all earlier secrets have expired
 }
 
-// RotateSigningSecret creates a new signing secret.
+// RotateSigningSecret creates a new signing secret. Earlier secrets expire within overlap. Until
+// then each delivery carries a signature for every live secret, so receivers can switch one by one.
+// An overlap of 0 revokes them immediately, as needed after a leak.
+//
+// It returns ErrNotFound, or ErrTooMany if the account has too many live secrets.
 func (s *Service) RotateSigningSecret(ctx context.Context, a account.ID, overlap time.Duration) (Rotation, error) {
 	secret, err := account.NewSecret(rand.Reader, s.core.Timestamp())
 	if err != nil {
@@ -26,7 +30,8 @@ func (s *Service) RotateSigningSecret(ctx context.Context, a account.ID, overlap
 	return s.SetSigningSecret(ctx, a, secret.Text, overlap)
 }
 
-// SetSigningSecret makes text the newest signing secret. A live secret with that text signs only once.
+// SetSigningSecret is RotateSigningSecret with a given secret, which must pass [CheckSigningSecret].
+// Repeating it changes nothing, except that a shorter overlap ends the earlier secrets sooner.
 func (s *Service) SetSigningSecret(ctx context.Context, a account.ID, text string, overlap time.Duration) (Rotation, error) {
 	if err := CheckSigningSecret(text); err != nil {
 		return Rotation{}, fmt.Errorf("engine: signing secret: %w", err)

@@ -18,7 +18,7 @@ func newService(t *testing.T, o Options) *Service {
 func TestKeyAuthenticatesUntilAccountIsDeleted(t *testing.T) {
 	deleted := 0
 	s := newService(t, Options{KeysPerAccount: 1, Deleted: func() { deleted++ }})
-	created, err := s.CreateAccount(t.Context(), "test")
+	created, err := s.Create(t.Context(), "test")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -29,7 +29,7 @@ func TestKeyAuthenticatesUntilAccountIsDeleted(t *testing.T) {
 	if _, _, err := s.CreateKey(t.Context(), a, account.KeyOptions{}); !errors.Is(err, core.ErrTooMany) {
 		t.Errorf("key above the limit: %v, want ErrTooMany", err)
 	}
-	if err := s.DeleteAccount(t.Context(), a); err != nil || deleted != 1 {
+	if err := s.Delete(t.Context(), a); err != nil || deleted != 1 {
 		t.Fatalf("DeleteAccount: %v, with %d notifications; want 1", err, deleted)
 	}
 	if _, err := s.Authenticate([]byte(created.APIKey)); !errors.Is(err, core.ErrUnauthorized) {

@@ -16,7 +16,7 @@ func (s *Service) FindQStashKeys(a account.ID) (*record.KeyPair, error) {
 	return Shared(s, a, record.QStashKeys, "")
 }
 
-// QStashKeys returns an account's signing keys. It creates them on first use.
+// QStashKeys returns an account's signing keys, and creates them if it has none.
 func (s *Service) QStashKeys(ctx context.Context, a account.ID) (record.KeyPair, error) {
 	if keys, err := s.FindQStashKeys(a); err != nil {
 		return record.KeyPair{}, err
@@ -26,7 +26,8 @@ func (s *Service) QStashKeys(ctx context.Context, a account.ID) (record.KeyPair,
 	return writeKeyPair(ctx, s, a, false)
 }
 
-// RotateQStashKeys makes the next key the current one, and creates a new next key.
+// RotateQStashKeys makes the next key the current one, and creates a new next key. It also applies
+// to the pending deliveries.
 func (s *Service) RotateQStashKeys(ctx context.Context, a account.ID) (record.KeyPair, error) {
 	return writeKeyPair(ctx, s, a, true)
 }

@@ -20,7 +20,8 @@ func ReadStoreID(st *state.State) (string, error) {
 	return identity.ID, err
 }
 
-// EnsureStoreID returns the identity of the store, and creates it if there is none. It needs the leader.
+// EnsureStoreID returns the identity of the engine's data, which all nodes of a cluster and all later backups
+// have. The first call creates it. Its errors include [ErrNotLeader].
 func (s *Service) EnsureStoreID(ctx context.Context) (id string, err error) {
 	key := record.StoreIdentity.Key()
 	defer s.store.nameLocks.lock(command.ServerAccount, key).Unlock()

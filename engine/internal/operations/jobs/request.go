@@ -35,8 +35,9 @@ type request struct {
 	done    atomic.Bool
 }
 
-// ControlMatching lets the worker carry out a request, and waits for it. It returns the changed
-// deliveries, and the cursor for the rest or zero. After an error, some may have been changed.
+// ControlMatching replays, cancels or purges deliveries in the steps and the order of a job, and waits
+// for their ids. It examines up to 500,000 deliveries, and returns the cursor for the rest, or zero.
+// After an error, some may have been changed.
 func (s *Service) ControlMatching(ctx context.Context, a account.ID, req job.Request) (changed []delivery.ID, next delivery.ID, err error) {
 	term, r := s.core.Term(), newRequest(a, req)
 	actor, hasActor := audit.ActorOf(ctx)
@@ -115,7 +116,7 @@ func (s *Service) pageOf(r *request) (page delivery.Page, _ error) {
 		if !r.After.IsZero() && compare(id, r.walk.flip(r.After)) <= 0 {
 			continue
 		}
-		switch d, err := s.reader.Delivery(r.account, id, reads.ReadOptions{}); {
+		switch d, err := s.reader.Get(r.account, id, reads.ReadOptions{}); {
 		case errors.Is(err, core.ErrNotFound):
 		case err != nil:
 			return page, err

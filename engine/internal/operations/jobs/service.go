@@ -33,9 +33,10 @@ const futureSince = time.Minute
 
 // Options configure a Service. All fields are required.
 type Options struct {
-	JobsPerAccount int                             // bound on running jobs
-	Busy           func(delivery.ID) bool          // reports whether an attempt is in flight or not yet recorded
-	NextID         func(now time.Time) delivery.ID // see messages.Intake
+	JobsPerAccount int                                                       // bound on running jobs
+	Busy           func(delivery.ID) bool                                    // reports whether an attempt is in flight or not yet recorded
+	NextID         func(now time.Time) delivery.ID                           // see messages.Intake
+	CheckTarget    func(context.Context, account.ID, *delivery.Target) error // as for a send
 	Catalog        *catalog.Service
 	Messages       *messages.Service
 	Budgets        *budget.Ledger
@@ -115,8 +116,13 @@ func (s *Service) CountMatching(ctx context.Context, a account.ID, k job.Kind, f
 	return n.Matched, err
 }
 
-// StartJob starts a bulk operation on the matching deliveries accepted so far.
-func (s *Service) StartJob(ctx context.Context, a account.ID, k job.Kind, f delivery.Filter, ratePerSecond int) (job.Job, error) {
+// Start starts a bulk operation on the matching deliveries accepted so far. Replays and purges
+// apply to dead letters, and cancellations to pending deliveries. A job resumes after a restart.
+//
+// If the account already runs Options.JobsPerAccount jobs, StartJob waits about five seconds for one
+// to finish, and then returns ErrTooMany. Like a send, a replay is refused if the account is
+// suspended or storage is full.
+func (s *Service) Start(ctx context.Context, a account.ID, k job.Kind, f delivery.Filter, ratePerSecond int) (job.Job, error) {
 	if k < job.Replay || k > job.Purge {
 		return job.Job{}, fmt.Errorf("engine: a job of the kind %s cannot start with only a filter", k)
 	}
@@ -201,8 +207,8 @@ func logLevel(j *job.Job) slog.Level {
 	return slog.LevelInfo
 }
 
-// Job returns a bulk operation of an account, or ErrNotFound.
-func (s *Service) Job(a account.ID, id job.ID) (job.Job, error) {
+// Get returns a bulk operation of an account, or ErrNotFound.
+func (s *Service) Get(a account.ID, id job.ID) (job.Job, error) {
 	j, ok := s.core.State().Job(a, id)
 	if !ok {
 		return job.Job{}, core.ErrNotFound
@@ -221,9 +227,9 @@ func noteUnvisited(j *job.Job) {
 	}
 }
 
-// Jobs returns the running and recently finished jobs of an account, newest first. It includes only
+// List returns the running and recently finished jobs of an account, newest first. It includes only
 // the 100 newest jobs of messages, preferring the running ones.
-func (s *Service) Jobs(a account.ID) ([]job.Job, error) {
+func (s *Service) List(a account.ID) ([]job.Job, error) {
 	list := s.core.State().Jobs(a)
 	left := map[bool]int{false: state.MaxJobs} // by whether they are running
 	for i := range list {
@@ -247,7 +253,8 @@ func (s *Service) Jobs(a account.ID) ([]job.Job, error) {
 	return list, nil
 }
 
-// CancelJob stops a bulk operation without undoing its completed steps.
+// CancelJob stops a bulk operation without undoing its completed steps. Errors: ErrNotFound,
+// ErrFinished.
 func (s *Service) CancelJob(ctx context.Context, a account.ID, id job.ID) (job.Job, error) {
 	return s.cancelJob(ctx, a, id, "")
 }
@@ -273,5 +280,5 @@ func (s *Service) cancelJob(ctx context.Context, a account.ID, id job.ID, reason
 	}
 	s.jobEnded(a, id)
 	s.Wake()
-	return s.Job(a, id)
+	return s.Get(a, id)
 }

@@ -21,8 +21,8 @@ var controlActions = map[job.Kind]audit.Action{
 	job.Cancel: audit.DeliveryCanceled, job.Replay: audit.DeliveryReplayed, job.Purge: audit.DeliveryPurged,
 }
 
-// Control is one step of a job, for a caller that selects the deliveries itself. It returns the
-// deliveries that it has changed.
+// Control replays, cancels or purges up to 500 deliveries in one step, as a job would. It
+// skips those that a job would not select, and returns the ids of the others.
 func (s *Service) Control(ctx context.Context, a account.ID, k job.Kind, ids []delivery.ID) ([]delivery.ID, error) {
 	action, ok := controlActions[k]
 	if !ok || len(ids) > command.MaxControlled {

@@ -105,7 +105,7 @@ func (s *Service) stepControl(ctx context.Context, term uint64, j *job.Job, page
 
 func (s *Service) jobEnded(a account.ID, id job.ID) {
 	s.pacer.forget(id)
-	if j, err := s.Job(a, id); err == nil {
+	if j, err := s.Get(a, id); err == nil {
 		s.core.Logger.Log(s.core.Context(), logLevel(&j), "job ended", "job", j.ID, "account", j.Account, "kind", j.Kind.String(),
 			"status", j.Status.String(), "matched", j.Matched, "done", j.Done, "skipped", j.Skipped, "reason", j.Error)
 	}

@@ -43,7 +43,7 @@ func TestLargeJobIsCountedInStepsBetweenThoseOfOtherAccounts(t *testing.T) {
 		if kind == job.Change {
 			j, err = s.StartChange(t.Context(), large, delivery.Filter{}, &amend.Change{SetsExpiry: true}, 0)
 		} else {
-			j, err = s.StartJob(t.Context(), large, kind, delivery.Filter{}, 0)
+			j, err = s.Start(t.Context(), large, kind, delivery.Filter{}, 0)
 		}
 		must.NoError(t, err)
 		small := s.cancelAll(t, newAccount(t, s.core, 1))
@@ -127,14 +127,14 @@ func newAccount(t *testing.T, c *core.Core, pending int) account.ID {
 
 func (s *Service) cancelAll(t *testing.T, a account.ID) job.Job {
 	t.Helper()
-	j, err := s.StartJob(t.Context(), a, job.Cancel, delivery.Filter{}, 0)
+	j, err := s.Start(t.Context(), a, job.Cancel, delivery.Filter{}, 0)
 	must.NoError(t, err)
 	return j
 }
 
 func (s *Service) reread(t *testing.T, j job.Job) job.Job {
 	t.Helper()
-	j, err := s.Job(j.Account, j.ID)
+	j, err := s.Get(j.Account, j.ID)
 	must.NoError(t, err)
 	return j
 }

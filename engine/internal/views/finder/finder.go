@@ -30,7 +30,7 @@ type budget struct {
 // fullBudget covers 100,000 applications, each with an endpoint that is being sent to, more than twice.
 var fullBudget = budget{accounts: 2000, rows: 500_000, pages: 25, history: state.HistoryBudget{Seeks: 20_000, TagSeeks: 3000, Rows: 50_000}}
 
-// A Service implements [search.Finder]. It is safe for concurrent use.
+// A Service finds objects by an id, a name or a key. It is safe for concurrent use.
 type Service struct {
 	core      *core.Core
 	laneNames func(account.ID) iter.Seq[lane.Name]
@@ -46,7 +46,7 @@ func New(c *core.Core, laneNames func(account.ID) iter.Seq[lane.Name], keyWindow
 	return &Service{core: c, laneNames: laneNames, keyWindow: keyWindow, budget: fullBudget}
 }
 
-// Find implements [search.Finder].
+// Find searches. An unknown Query.App is an error.
 func (s *Service) Find(ctx context.Context, q search.Query) (result search.Result, err error) {
 	if err := s.running.Lock(ctx, q.Account); err != nil {
 		return result, core.WaitError(err)

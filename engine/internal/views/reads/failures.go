@@ -40,13 +40,14 @@ type FailurePage struct {
 	Next   delivery.ID    // the cursor for older deliveries; zero on the last page
 }
 
-// Failures groups an account's retrying deliveries and dead letters, starting after the given id.
+// Failures groups an account's retrying deliveries and dead letters by destination, cause and
+// response status. Like List, it examines a bounded number, starting after the given id.
 func (r *Reader) Failures(a account.ID, f delivery.Filter, after delivery.ID) (FailurePage, error) {
 	f.Failed = true
 	g := grouper{index: make(map[failureKey]int)}
 	began := r.core.Now()
 	for range maxFailureChunks {
-		page, err := r.Deliveries(a, f, after, failureChunk)
+		page, err := r.List(a, f, after, failureChunk)
 		if err != nil {
 			return FailurePage{}, err
 		}

@@ -28,7 +28,7 @@ func TestFailurePagesAreBoundedAndCountEachDeliveryOnce(t *testing.T) {
 						Error: "http_status: x", ResponseBody: make([]byte, tt.responseBytes),
 					}))
 			}
-			if list, err := r.Deliveries(a, delivery.Filter{}, delivery.ID{}, failureChunk); err != nil || len(list.Deliveries) != tt.listed {
+			if list, err := r.List(a, delivery.Filter{}, delivery.ID{}, failureChunk); err != nil || len(list.Deliveries) != tt.listed {
 				t.Errorf("one list read %d rows, want %d: %v", len(list.Deliveries), tt.listed, err)
 			}
 			counts, pages := map[int]int{}, 0

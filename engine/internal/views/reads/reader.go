@@ -38,8 +38,8 @@ type ReadOptions struct {
 // findTries bounds the retries of a lookup whose delivery changes status during the read.
 const findTries = 5
 
-// Delivery returns a delivery, or ErrNotFound.
-func (r *Reader) Delivery(a account.ID, id delivery.ID, o ReadOptions) (delivery.Delivery, error) {
+// Get returns a delivery, or ErrNotFound.
+func (r *Reader) Get(a account.ID, id delivery.ID, o ReadOptions) (delivery.Delivery, error) {
 	st, err := r.core.BeginRead()
 	if err != nil {
 		return delivery.Delivery{}, err
@@ -177,8 +177,9 @@ func (r *Reader) CheckBody(st *state.State, found *state.Stored) error {
 	return nil
 }
 
-// Deliveries returns a page of an account's deliveries, newest first.
-func (r *Reader) Deliveries(a account.ID, f delivery.Filter, after delivery.ID, limit int) (delivery.Page, error) {
+// List returns a page of an account's deliveries, newest first. The page starts after the
+// given id, or at the newest delivery if after is zero.
+func (r *Reader) List(a account.ID, f delivery.Filter, after delivery.ID, limit int) (delivery.Page, error) {
 	st, err := r.core.BeginRead()
 	if err != nil {
 		return delivery.Page{}, err

@@ -18,12 +18,12 @@ func TestDeliveryHasPayloadOnRequestAndIsPrivateToItsAccount(t *testing.T) {
 	a := coretest.NewAccount(t, c)
 	id := coretest.Accept(t, c, a, "body")
 	for payload, want := range map[bool]string{false: "", true: "body"} {
-		d, err := r.Delivery(a, id, ReadOptions{Payload: payload})
+		d, err := r.Get(a, id, ReadOptions{Payload: payload})
 		if err != nil || string(d.Body) != want || d.WaitingFor != "paused" || d.HeldBy != "url" {
 			t.Errorf("payload %t: %+v, %v; want body %q and a paused URL", payload, d, err, want)
 		}
 	}
-	if _, err := r.Delivery(coretest.NewAccount(t, c), id, ReadOptions{}); !errors.Is(err, core.ErrNotFound) {
+	if _, err := r.Get(coretest.NewAccount(t, c), id, ReadOptions{}); !errors.Is(err, core.ErrNotFound) {
 		t.Errorf("another account's delivery: %v, want ErrNotFound", err)
 	}
 }
