@@ -14,15 +14,12 @@ const NoRateLimit = account.NoRateLimit
 // MaxRatePerMinute is the highest rate limit. Higher values are clamped.
 const MaxRatePerMinute = admission.MaxRatePerMinute
 
-// NewAccount is the result of Create. The API key cannot be read again, because only its
+// NewAccount is a created account. The API key cannot be read again, because only its
 // hash is stored.
 type NewAccount = accounts.NewAccount
 
 // An AccountChange describes an update of an account. Nil fields are left unchanged.
 type AccountChange = accounts.AccountChange
-
-// A Rotation is the outcome of RotateSigningSecret or SetSigningSecret.
-type Rotation = accounts.Rotation
 
 // CreateTrustedAccount creates an account with Account.Trusted set.
 func (e *Engine) CreateTrustedAccount(ctx context.Context, name string) (NewAccount, error) {

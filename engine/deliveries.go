@@ -3,6 +3,7 @@ package engine
 import (
 	"context"
 
+	"github.com/harepost/harepost/engine/internal/stored/amend"
 	"github.com/harepost/harepost/engine/internal/views/reads"
 )
 
@@ -14,11 +15,15 @@ func (e *Engine) Delivery(_ context.Context, a AccountID, id DeliveryID, o ReadO
 	return e.reads.Get(a, id, o)
 }
 
-// The result of Failures.
-type (
-	FailurePage  = reads.FailurePage
-	FailureGroup = reads.FailureGroup
-)
+// A FailureGroup counts the deliveries that have failed in one way.
+type FailureGroup = reads.FailureGroup
+
+// A Change lists what to change in a delivery: the time of its next attempt, its target, its
+// headers, its policy or its expiry. The engine keeps no reference to it.
+type Change = amend.Change
+
+// A ChangeRefusedError explains why a change does not fit a delivery.
+type ChangeRefusedError = amend.RefusedError
 
 // Replay queues a finished delivery again. It keeps its id and attempt numbering, gets a new retry
 // budget, and no longer expires. Errors: ErrNotFound, ErrPending, ErrPayloadGone, ErrSuspended.

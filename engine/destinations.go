@@ -6,14 +6,8 @@ import (
 	"github.com/harepost/harepost/scheduler"
 )
 
-// LaneName is the name of a destination.
-type LaneName = lane.Name
-
 // FlowPrefix distinguishes the name of a flow from a host name.
 const FlowPrefix = lane.FlowPrefix
-
-// Breaker is the state of a lane's circuit breaker.
-type Breaker = scheduler.Breaker
 
 // See package scheduler.
 const (
@@ -27,7 +21,6 @@ const MaxURLs = destinations.MaxURLs
 
 // Values of DestinationState.
 const (
-	AnyDestination     = destinations.AnyDestination
 	PausedDestination  = destinations.PausedDestination
 	BrokenDestination  = destinations.BrokenDestination  // its breaker is not closed
 	FailingDestination = destinations.FailingDestination // its last attempts failed
@@ -39,24 +32,12 @@ const (
 // flow key.
 type Destination = destinations.Destination
 
-// DestinationURLs lists the URLs of a destination that have deliveries, recent attempts or
-// settings. Their Pending field leaves out running attempts, deliveries that wait in orders, and a part
-// of a very large backlog.
-type DestinationURLs = destinations.DestinationURLs
-
-// Behind describes a healthy destination that falls behind because of its limit on concurrent
-// attempts.
-type Behind = destinations.Behind
-
 // A DestinationState selects lanes.
 type DestinationState = destinations.DestinationState
 
 // A DestinationQuery selects the lanes of an account and their order. A zero field
 // selects all.
 type DestinationQuery = destinations.DestinationQuery
-
-// A LaneError describes the last unsuccessful attempt of a lane.
-type LaneError = destinations.LaneError
 
 // A DestinationRef selects a flow of an account, or its lanes to one host.
 type DestinationRef = destinations.DestinationRef

@@ -185,7 +185,7 @@ func TestDestinationPagesAreCompleteAndCostTheirSize(t *testing.T) {
 			sends = append(sends, s)
 		}
 		if i%4 == 0 || i%3 == 0 {
-			settings = append(settings, lane.Setting{Account: a, Destination: want[i], Name: LaneName{Kind: lane.Flow, Text: key}, Paused: true})
+			settings = append(settings, lane.Setting{Account: a, Destination: want[i], Name: lane.Name{Kind: lane.Flow, Text: key}, Paused: true})
 		}
 	}
 	slices.Sort(want)

@@ -2,14 +2,6 @@ package engine
 
 import (
 	"errors"
-
-	"github.com/harepost/harepost/internal/queue"
-)
-
-// Types that the methods of Queues take or return.
-type (
-	Queue       = queue.Queue
-	QueueChange = queue.Change
 )
 
 // admitToQueue creates the queue of a send, unless it exists.

@@ -19,8 +19,10 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
 	"github.com/harepost/harepost/engine/command"
+	"github.com/harepost/harepost/engine/internal/operations/schedules"
 	"github.com/harepost/harepost/engine/internal/stored/record"
 	"github.com/harepost/harepost/engine/state"
+	"github.com/harepost/harepost/internal/queue"
 	"github.com/harepost/harepost/test/marker"
 	"github.com/harepost/harepost/test/must"
 	"github.com/harepost/harepost/transport"
@@ -226,7 +228,7 @@ func TestAfterDowntimeTheLatestRunIsMadeAndTheOthersAreCounted(t *testing.T) {
 		p.reopen()
 		p.expect("minutely", "01 09:00", 0, 365*24*60-1)
 		p.expect("daily", "31 09:30", 0, 364)
-		must.Equal(t, "missed runs", p.get("daily").Recent[1], ScheduleRun{
+		must.Equal(t, "missed runs", p.get("daily").Recent[1], schedules.Run{
 			PlannedAt: stamp("2027-01-01 09:30Z"), Outcome: record.RunMissed, Count: 364, Reason: "a later time came before the run could be made, as after downtime",
 		})
 		must.Equal(t, "when they were counted", p.get("daily").MissedAt.Year(), 2028)
@@ -689,7 +691,7 @@ func TestEncryptedBackupKeepsSchedulesQueuesAndCallbacks(t *testing.T) {
 		secret, s := marker.New(), p.send()
 		s.Queue, s.Body = "q", []byte(secret)
 		s.Callback = &Callback{Target: s.Target, Method: "POST", Policy: s.Policy, Headers: []Header{{Name: "X-Token", Value: secret}}}
-		changeQueue(t, p.e, p.a, QueueChange{Parallelism: 2, Paused: new(true)})
+		changeQueue(t, p.e, p.a, queue.Change{Parallelism: 2, Paused: new(true)})
 		p.store("s", s, 0, func(s *ScheduleSettings) { s.Cron = "@hourly" })
 		p.stepTo("2027-01-01 09:00Z")
 
@@ -705,10 +707,10 @@ func TestEncryptedBackupKeepsSchedulesQueuesAndCallbacks(t *testing.T) {
 
 		p.e = openEngine(t, p.opts)
 		p.stepTo("2027-01-01 10:00Z")
-		if q := changeQueue(t, p.e, p.a, QueueChange{}); q.Lag != 2 || q.Parallelism != 2 || !q.Paused {
+		if q := changeQueue(t, p.e, p.a, queue.Change{}); q.Lag != 2 || q.Parallelism != 2 || !q.Paused {
 			t.Errorf("the restored queue is %+v", q)
 		}
-		changeQueue(t, p.e, p.a, QueueChange{Paused: new(false)})
+		changeQueue(t, p.e, p.a, queue.Change{Paused: new(false)})
 		settleRuns()
 		runs := p.get("s").Recent
 		must.Equal(t, "runs", len(runs), 2)

@@ -4,12 +4,8 @@ import (
 	"github.com/harepost/harepost/engine/internal/views/stats"
 )
 
-// The statistics of the last 24 hours.
-type (
-	Stats       = stats.Report
-	StatsHour   = stats.Hour
-	StatsCounts = stats.Counts
-)
+// StatsCounts are the counts of one period in the statistics.
+type StatsCounts = stats.Counts
 
 // AllAccounts selects the whole server in Stats, Deliveries, Failures and Destinations.
 const AllAccounts = stats.Server

@@ -15,17 +15,14 @@ type (
 	AccountID  = account.ID
 	KeyID      = account.KeyID
 	Account    = account.Account
-	Secret     = account.Secret
 	Domain     = account.Domain
 	DeliveryID = delivery.ID
 	Status     = delivery.Status
-	Outcome    = delivery.Outcome
 	Policy     = delivery.Policy
 	Backoff    = delivery.Backoff
 	Jitter     = delivery.Jitter
 	Header     = delivery.Header
 	Target     = delivery.Target
-	Timing     = delivery.Timing
 	Attempt    = delivery.Attempt
 	Delivery   = delivery.Delivery
 	Filter     = delivery.Filter

@@ -14,7 +14,6 @@
 //	upkeep      maintains the stored data in the background
 //	operations  cancels, replays, schedules and other work on top of deliveries
 //	monitoring  judges whether deliveries are going well
-//	services    lists the services that the API may call, but that have no compatibility promise
 //	coretest    a core for testing one service alone
 //
 // A service reads the state through the core, and changes the state only by proposing a command.
