@@ -3,7 +3,7 @@ package command
 import (
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/internal/stored/codec"
-	"github.com/harepost/harepost/engine/wire"
+	"github.com/harepost/harepost/engine/internal/stored/wire"
 )
 
 // AppendPutAccount appends the command that replaces an account's row. It does not affect the

@@ -5,8 +5,8 @@ import (
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/internal/stored/codec"
 	"github.com/harepost/harepost/engine/internal/stored/protocol"
+	"github.com/harepost/harepost/engine/internal/stored/wire"
 	"github.com/harepost/harepost/engine/job"
-	"github.com/harepost/harepost/engine/wire"
 )
 
 // An Amend changes pending deliveries: on request, as a step of a job, or because a wrong clock has

@@ -2,7 +2,7 @@ package command
 
 import (
 	"github.com/harepost/harepost/engine/internal/stored/codec"
-	"github.com/harepost/harepost/engine/wire"
+	"github.com/harepost/harepost/engine/internal/stored/wire"
 )
 
 // AppendAttached appends cmd with changes to records that are applied together with it, unless it

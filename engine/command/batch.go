@@ -3,7 +3,7 @@ package command
 import (
 	"encoding/binary"
 
-	"github.com/harepost/harepost/engine/wire"
+	"github.com/harepost/harepost/engine/internal/stored/wire"
 )
 
 // batchMark is the first byte of a batch. No command begins with it.

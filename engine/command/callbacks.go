@@ -1,6 +1,6 @@
 package command
 
-import "github.com/harepost/harepost/engine/wire"
+import "github.com/harepost/harepost/engine/internal/stored/wire"
 
 // AppendCallbacks appends the command of an attempt together with the Accept commands of its
 // callback and its failure callback. Either may be empty. The payload is the three as strings. It

@@ -4,8 +4,8 @@ import (
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/internal/stored/codec"
+	"github.com/harepost/harepost/engine/internal/stored/wire"
 	"github.com/harepost/harepost/engine/job"
-	"github.com/harepost/harepost/engine/wire"
 )
 
 // MaxControlled is the maximum number of deliveries per Control, which then applies in a few

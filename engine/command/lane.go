@@ -3,8 +3,8 @@ package command
 import (
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/internal/stored/codec"
+	"github.com/harepost/harepost/engine/internal/stored/wire"
 	"github.com/harepost/harepost/engine/lane"
-	"github.com/harepost/harepost/engine/wire"
 )
 
 // AppendPutLane appends the command that replaces a lane's setting. An empty setting removes it.

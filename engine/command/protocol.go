@@ -3,7 +3,7 @@ package command
 import (
 	"github.com/harepost/harepost/engine/internal/stored/codec"
 	"github.com/harepost/harepost/engine/internal/stored/protocol"
-	"github.com/harepost/harepost/engine/wire"
+	"github.com/harepost/harepost/engine/internal/stored/wire"
 )
 
 // stampFields never changes, so that every later program can name the release that it lacks.

@@ -2,8 +2,8 @@ package command
 
 import (
 	"github.com/harepost/harepost/engine/internal/stored/codec"
+	"github.com/harepost/harepost/engine/internal/stored/wire"
 	"github.com/harepost/harepost/engine/job"
-	"github.com/harepost/harepost/engine/wire"
 )
 
 // A Redeliver asks for one manual attempt of each of some messages at an endpoint. The attempt

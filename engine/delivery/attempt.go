@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/harepost/harepost/engine/wire"
+	"github.com/harepost/harepost/engine/internal/stored/wire"
 )
 
 // A Timing holds the durations of an attempt's phases. A skipped phase, such as the dial of a

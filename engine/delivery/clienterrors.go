@@ -4,7 +4,7 @@ import (
 	"math/bits"
 	"net/http"
 
-	"github.com/harepost/harepost/engine/wire"
+	"github.com/harepost/harepost/engine/internal/stored/wire"
 )
 
 // ClientErrors is a set of HTTP statuses from 400 to 499. Its zero value is empty.

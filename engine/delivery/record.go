@@ -8,8 +8,8 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/harepost/harepost/engine/internal/stored/params"
+	"github.com/harepost/harepost/engine/internal/stored/wire"
 	"github.com/harepost/harepost/engine/seal"
-	"github.com/harepost/harepost/engine/wire"
 )
 
 // Backoff selects how the ceiling of the retry delay grows with each attempt.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/harepost/harepost/engine/wire"
+	"github.com/harepost/harepost/engine/internal/stored/wire"
 )
 
 func clientErrors(statuses ...int) (s ClientErrors) {

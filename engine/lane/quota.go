@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/engine/internal/stored/codec"
-	"github.com/harepost/harepost/engine/wire"
+	"github.com/harepost/harepost/engine/internal/stored/wire"
 )
 
 // The bounds of a Quota.

@@ -2,7 +2,7 @@ package state
 
 import (
 	"github.com/harepost/harepost/engine/command"
-	"github.com/harepost/harepost/engine/wire"
+	"github.com/harepost/harepost/engine/internal/stored/wire"
 )
 
 // An applyFunc applies the command of a staged entry to a batch, and sets the entry's results.

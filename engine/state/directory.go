@@ -14,10 +14,10 @@ import (
 	"sync"
 
 	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/internal/stored/wire"
 	"github.com/harepost/harepost/engine/job"
 	"github.com/harepost/harepost/engine/lane"
 	"github.com/harepost/harepost/engine/state/internal/keys"
-	"github.com/harepost/harepost/engine/wire"
 )
 
 // A Directory holds all accounts with their keys, domains and lane settings. It is kept in memory

@@ -11,9 +11,9 @@ import (
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/engine/internal/stored/wire"
 	"github.com/harepost/harepost/engine/job"
 	"github.com/harepost/harepost/engine/state/internal/history"
-	"github.com/harepost/harepost/engine/wire"
 )
 
 func (ap *applier) applyDrop(b *writeBatch, e *Entry, c command.DropHistory) error {

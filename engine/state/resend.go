@@ -9,8 +9,8 @@ import (
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/engine/internal/stored/wire"
 	"github.com/harepost/harepost/engine/state/internal/history"
-	"github.com/harepost/harepost/engine/wire"
 )
 
 // MaxResends bounds the manual attempts in the row of a delivery, which every attempt rewrites. A

@@ -7,6 +7,7 @@
 //	skips     the endpoints that a message has skipped
 //	inorder   the ordering key of an endpoint
 //	codec     encodes and decodes a value with one list of its fields
+//	wire      the numbers and strings that all encodings consist of
 //	protocol  the versions that a field or a kind can need
 //
 // Their encodings are part of the log and state formats: every later release must read them.

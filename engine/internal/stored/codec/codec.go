@@ -25,7 +25,7 @@ import (
 	"encoding/binary"
 
 	"github.com/harepost/harepost/engine/internal/stored/protocol"
-	"github.com/harepost/harepost/engine/wire"
+	"github.com/harepost/harepost/engine/internal/stored/wire"
 )
 
 // A Cipher encrypts the secret fields of one value.

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/harepost/harepost/engine/internal/stored/protocol"
-	"github.com/harepost/harepost/engine/wire"
+	"github.com/harepost/harepost/engine/internal/stored/wire"
 )
 
 type sample struct {

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/harepost/harepost/engine/wire"
+	"github.com/harepost/harepost/engine/internal/stored/wire"
 )
 
 // Bool stores one byte.

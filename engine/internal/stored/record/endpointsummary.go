@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/engine/fanout"
-	"github.com/harepost/harepost/engine/wire"
+	"github.com/harepost/harepost/engine/internal/stored/wire"
 )
 
 // An EndpointSummary has what a walk over all endpoints needs to pass most of them by.

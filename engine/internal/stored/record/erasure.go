@@ -2,7 +2,7 @@ package record
 
 import (
 	"github.com/harepost/harepost/engine/fanout"
-	"github.com/harepost/harepost/engine/wire"
+	"github.com/harepost/harepost/engine/internal/stored/wire"
 )
 
 // An Erasure marks a deleted application whose messages are being erased. It needs protocol.Release0_3.

@@ -12,7 +12,7 @@ import (
 	"slices"
 
 	"github.com/harepost/harepost/engine/fanout"
-	"github.com/harepost/harepost/engine/wire"
+	"github.com/harepost/harepost/engine/internal/stored/wire"
 )
 
 // withReasons is set in the count, which is far smaller.

@@ -10,8 +10,8 @@ import (
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/stored/record"
+	"github.com/harepost/harepost/engine/internal/stored/wire"
 	"github.com/harepost/harepost/engine/state"
-	"github.com/harepost/harepost/engine/wire"
 	"github.com/harepost/harepost/internal/lineage"
 )
 

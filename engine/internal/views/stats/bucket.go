@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/engine/internal/stored/codec"
-	"github.com/harepost/harepost/engine/wire"
+	"github.com/harepost/harepost/engine/internal/stored/wire"
 )
 
 // A bucket holds the counts of one hour, or in a minuteLog of one minute.

@@ -9,7 +9,7 @@ import (
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/stored/codec"
-	"github.com/harepost/harepost/engine/wire"
+	"github.com/harepost/harepost/engine/internal/stored/wire"
 )
 
 // maxSuspects bounds the suspects of an account. Beyond it a new one displaces an arbitrary other.

@@ -11,9 +11,9 @@ import (
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/engine/internal/stored/wire"
 	"github.com/harepost/harepost/engine/state/internal/keyfilter"
 	"github.com/harepost/harepost/engine/state/internal/keys"
-	"github.com/harepost/harepost/engine/wire"
 )
 
 // EventIDSpaces describe the keys of eventIds to a filter: the current ones, and the ones of release

@@ -4,11 +4,6 @@
 // Encoding uses append-style functions. A [Reader] keeps its first error and then returns zero
 // values, so a decoder can read all fields and check the error once. A Reader never panics on bad
 // input and never allocates: its results alias the input.
-//
-// # Not for other programs
-//
-// This package is internal to the server, and its names may change in any release.
-// Other programs should use only the packages that docs/embedding.md lists.
 package wire
 
 import (
