@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/internal/osfile"
 	"github.com/harepost/harepost/raftstore/internal/logstore"
 	"github.com/harepost/harepost/raftstore/internal/membership"
 	"github.com/harepost/harepost/raftstore/internal/snapshot"
@@ -154,7 +155,7 @@ func Detach(fs vfs.FS, dir, walDir, stateDir string, force bool) error {
 	if err := fs.Rename(fs.PathJoin(dir, ClusterDir), detached); err != nil {
 		return fmt.Errorf("raftstore: detach: %w", err)
 	}
-	if err := wal.SyncDir(fs, dir); err != nil {
+	if err := osfile.SyncDir(fs, dir); err != nil {
 		return fmt.Errorf("raftstore: detach: %w", err)
 	}
 	return fs.RemoveAll(detached)

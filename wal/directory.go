@@ -8,6 +8,8 @@ import (
 	"syscall"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/harepost/harepost/internal/osfile"
 )
 
 // A directory is the location of a log. It holds no open files.
@@ -19,7 +21,7 @@ type directory struct {
 func (d directory) path(name string) string { return d.fs.PathJoin(d.dir, name) }
 
 // sync makes creations, renames and removals in the directory durable.
-func (d directory) sync() error { return SyncDir(d.fs, d.dir) }
+func (d directory) sync() error { return osfile.SyncDir(d.fs, d.dir) }
 
 // parent returns the path of the parent directory.
 func (d directory) parent() string {
@@ -27,18 +29,6 @@ func (d directory) parent() string {
 		return p
 	}
 	return "."
-}
-
-// SyncDir makes creations, renames and removals in a directory durable.
-func SyncDir(fs vfs.FS, dir string) error {
-	f, err := fs.OpenDir(dir)
-	if err != nil {
-		return fmt.Errorf("open directory %s: %w", dir, err)
-	}
-	if err := errors.Join(f.Sync(), f.Close()); err != nil {
-		return fmt.Errorf("sync directory %s: %w", dir, err)
-	}
-	return nil
 }
 
 // writeFull writes b at off and reports a short write as an error.

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/harepost/harepost/internal/osfile"
 )
 
 // After a failed write or sync, the kernel may drop the data, report success on a retry, and still
@@ -71,7 +73,7 @@ func writeFailureMarker(d directory, text string) error {
 	if err := errors.Join(err, f.Close()); err != nil {
 		return err
 	}
-	return SyncDir(d.fs, d.parent())
+	return osfile.SyncDir(d.fs, d.parent())
 }
 
 // readFailureMarker returns the text of the failure marker, or "" if there is none.
@@ -92,5 +94,5 @@ func removeFailureMarker(d directory) error {
 	if err := d.fs.Remove(d.failedPath()); err != nil {
 		return err
 	}
-	return SyncDir(d.fs, d.parent())
+	return osfile.SyncDir(d.fs, d.parent())
 }

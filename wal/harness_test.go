@@ -15,6 +15,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 	"go.uber.org/goleak"
 
+	"github.com/harepost/harepost/internal/osfile"
 	"github.com/harepost/harepost/internal/randtest"
 )
 
@@ -213,7 +214,7 @@ func (m image) disk(t testing.TB) *vfs.MemFS {
 		}
 	}
 	for _, dir := range []string{testDir, "data", "/"} {
-		if err := SyncDir(fs, dir); err != nil {
+		if err := osfile.SyncDir(fs, dir); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -8,7 +8,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/harepost/harepost/wal"
+	"github.com/harepost/harepost/internal/osfile"
 )
 
 // saved is the content of the file, which a big-endian CRC-32C follows. Its size is fixed, so the
@@ -98,7 +98,7 @@ func (c *Clock) Save(fs vfs.FS, path string) error {
 	if err := errors.Join(err, f.Sync(), f.Close()); err != nil || missing == nil {
 		return err
 	}
-	return wal.SyncDir(fs, fs.PathDir(path))
+	return osfile.SyncDir(fs, fs.PathDir(path))
 }
 
 func (c *Clock) snapshot() (s saved, ok bool) {

@@ -11,7 +11,7 @@ import (
 	"github.com/cockroachdb/errors/oserror"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/harepost/harepost/wal"
+	"github.com/harepost/harepost/internal/osfile"
 )
 
 // ClusterDir is the subdirectory of a data directory that holds the cluster's files.
@@ -121,5 +121,5 @@ func replaceFile(fs vfs.FS, path string, text []byte) error {
 	if err := fs.Rename(unfinished, path); err != nil {
 		return err
 	}
-	return wal.SyncDir(fs, fs.PathDir(path))
+	return osfile.SyncDir(fs, fs.PathDir(path))
 }

@@ -13,9 +13,9 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/harepost/harepost/internal/osfile"
 	"github.com/harepost/harepost/internal/randtest"
 	"github.com/harepost/harepost/raftstore/internal/rafttest"
-	"github.com/harepost/harepost/wal"
 )
 
 // formAll runs Form on all nodes concurrently and waits for them.
@@ -222,7 +222,7 @@ func foundUnderFaults(t *testing.T, rng *rand.Rand) {
 	for i := range count {
 		disk := vfs.NewCrashableMem()
 		rafttest.NoError(t, disk.MkdirAll("data", 0o755))
-		rafttest.NoError(t, wal.SyncDir(disk, "."))
+		rafttest.NoError(t, osfile.SyncDir(disk, "."))
 		begin(i, disk)
 	}
 	clusters := map[string]bool{}

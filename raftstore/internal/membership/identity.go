@@ -12,9 +12,9 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/raft"
 
+	"github.com/harepost/harepost/internal/osfile"
 	"github.com/harepost/harepost/raftstore/internal/logstore"
 	"github.com/harepost/harepost/raftstore/internal/peernet"
-	"github.com/harepost/harepost/wal"
 )
 
 const (
@@ -173,7 +173,7 @@ func makeClusterDir(fs vfs.FS, dir string) error {
 		if d == "" {
 			d = "."
 		}
-		if err := wal.SyncDir(fs, d); err != nil {
+		if err := osfile.SyncDir(fs, d); err != nil {
 			return fmt.Errorf("raftstore: sync %s: %w", d, err)
 		}
 	}

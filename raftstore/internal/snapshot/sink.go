@@ -14,7 +14,7 @@ import (
 
 	"github.com/harepost/harepost/engine/backup"
 	"github.com/harepost/harepost/engine/state"
-	"github.com/harepost/harepost/wal"
+	"github.com/harepost/harepost/internal/osfile"
 )
 
 // A SnapshotSink is a snapshot in progress. Write adds data received from another node; Own marks
@@ -190,7 +190,7 @@ func (k *SnapshotSink) finish() error {
 	if err := writeFile(s.opts.FS, k.path(snapshotMetaName), b); err != nil {
 		return err
 	}
-	if err := wal.SyncDir(s.opts.FS, k.path()); err != nil {
+	if err := osfile.SyncDir(s.opts.FS, k.path()); err != nil {
 		return err
 	}
 	if err := s.publish(&k.meta, k.id); err != nil {
@@ -230,7 +230,7 @@ func (k *SnapshotSink) check() error {
 	}
 	k.meta.Applied, k.meta.Bytes = applied, k.written
 	// Pebble may have created a file when it opened the state.
-	return wal.SyncDir(k.store.opts.FS, k.path(snapshotDataName))
+	return osfile.SyncDir(k.store.opts.FS, k.path(snapshotDataName))
 }
 
 // PeekState opens the state in dir read-only. It returns the applied index and the lowest log index

@@ -17,7 +17,6 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/harepost/harepost/internal/osfile"
-	"github.com/harepost/harepost/wal"
 )
 
 // SnapshotOptions configures a SnapshotStore. A zero field selects its default.
@@ -117,7 +116,7 @@ func (s *SnapshotStore) load() error {
 	}
 	// The directory and its parent must survive a power cut.
 	parent := fs.PathDir(s.opts.Dir)
-	if err := errors.Join(wal.SyncDir(fs, parent), wal.SyncDir(fs, fs.PathDir(parent))); err != nil {
+	if err := errors.Join(osfile.SyncDir(fs, parent), osfile.SyncDir(fs, fs.PathDir(parent))); err != nil {
 		return err
 	}
 	names, err := fs.List(s.opts.Dir)
@@ -316,9 +315,9 @@ func (s *SnapshotStore) publish(m *SnapshotMeta, id snapshotID) error {
 	if err := fs.Rename(s.path(incomingPrefix+m.ID), dir); err != nil {
 		return err
 	}
-	if err := wal.SyncDir(fs, s.opts.Dir); err != nil {
+	if err := osfile.SyncDir(fs, s.opts.Dir); err != nil {
 		// raft gets an error, so a restart must not find this snapshot.
-		if undo := errors.Join(fs.RemoveAll(dir), wal.SyncDir(fs, s.opts.Dir)); undo != nil {
+		if undo := errors.Join(fs.RemoveAll(dir), osfile.SyncDir(fs, s.opts.Dir)); undo != nil {
 			s.opts.Failed(fmt.Errorf("raftstore: roll back snapshot %s: %w", m.ID, errors.Join(err, undo)))
 		}
 		return err

@@ -22,9 +22,9 @@ import (
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/state"
+	"github.com/harepost/harepost/internal/osfile"
 	"github.com/harepost/harepost/internal/randtest"
 	"github.com/harepost/harepost/raftstore/internal/rafttest"
-	"github.com/harepost/harepost/wal"
 )
 
 // The receiver gets the sender's current state with the snapshot's index, term and configuration.
@@ -428,7 +428,7 @@ func crashable(t *testing.T) *vfs.MemFS {
 	t.Helper()
 	fs := vfs.NewCrashableMem()
 	rafttest.NoError(t, fs.MkdirAll("data", 0o755))
-	rafttest.NoError(t, wal.SyncDir(fs, ""))
+	rafttest.NoError(t, osfile.SyncDir(fs, ""))
 	return fs
 }
 

@@ -8,9 +8,8 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/harepost/harepost/cmd/harepost/internal/datadir"
-	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 	"github.com/harepost/harepost/internal/condition"
+	"github.com/harepost/harepost/internal/localdir"
 	"github.com/harepost/harepost/internal/osfile"
 	"github.com/harepost/harepost/internal/phrase"
 )
@@ -113,7 +112,7 @@ func (s *Scheduler) ReportConditions(survey *condition.Survey) error {
 		add(condition.BackupsBesideData, "", time.Time{}, "", "The backups in %s %s.", s.Target.Locate(""), exposure)
 	}
 	if s.wouldGainByAuto(p.last) {
-		add(condition.BackupsLarge, "", time.Time{}, "", "Each night the server uploads a full backup of %s, and downloads it again to check it.", terminal.BytesText(p.last.bytes))
+		add(condition.BackupsLarge, "", time.Time{}, "", "Each night the server uploads a full backup of %s, and downloads it again to check it.", phrase.Bytes(p.last.bytes))
 	}
 	if !s.IsEncrypted {
 		add(condition.BackupsUnencrypted, "", time.Time{}, "",
@@ -149,7 +148,7 @@ func exposureOf(t Target, dataDir string) string {
 	switch {
 	case osfile.IsInMemory(dir):
 		return "are in memory, and end when the machine restarts"
-	case datadir.ShareFileSystem(dir, dataDir):
+	case localdir.ShareFileSystem(dir, dataDir):
 		return "are on the same disk as the data, and would be lost with it"
 	}
 	return ""

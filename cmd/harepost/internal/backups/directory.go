@@ -11,9 +11,9 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/harepost/harepost/cmd/harepost/internal/datadir"
-	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+	"github.com/harepost/harepost/internal/localdir"
 	"github.com/harepost/harepost/internal/osfile"
+	"github.com/harepost/harepost/internal/phrase"
 )
 
 // A directory is a Target in the file system.
@@ -38,10 +38,10 @@ func (d directory) list(_ context.Context, folder string, names span) (files []f
 		if info, err := os.Stat(d.Locate(path.Join(folder, name))); err == nil {
 			files = append(files, file{name, info.Size(), info.IsDir()})
 		} else if !errors.Is(err, fs.ErrNotExist) {
-			return nil, datadir.ExplainDenied(err)
+			return nil, localdir.ExplainDenied(err)
 		}
 	}
-	return files, datadir.ExplainDenied(err)
+	return files, localdir.ExplainDenied(err)
 }
 
 // readNames returns the sorted names of a span in dir. With a limit, it holds only a few times that many
@@ -71,11 +71,11 @@ func readNames(dir string, names span) (found []string, _ error) {
 func (d directory) put(_ context.Context, name string, size int64, write func(io.Writer) error) error {
 	final := d.Locate(name)
 	dir := filepath.Dir(final)
-	if err := datadir.MakeDir(dir); err != nil && !errors.Is(err, fs.ErrExist) {
+	if err := localdir.Make(dir); err != nil && !errors.Is(err, fs.ErrExist) {
 		if _, statErr := os.Stat(string(d)); errors.Is(statErr, fs.ErrNotExist) {
 			return fmt.Errorf("%s does not exist: is its disk mounted? If so, create it for the server's user: %w", d, err)
 		}
-		return datadir.ExplainDenied(err)
+		return localdir.ExplainDenied(err)
 	}
 	if err := checkAbsent(final); err != nil {
 		return err
@@ -85,7 +85,7 @@ func (d directory) put(_ context.Context, name string, size int64, write func(io
 	}
 	f, err := os.CreateTemp(dir, unfinishedPrefix) // mode 0600
 	if err != nil {
-		return datadir.ExplainDenied(err)
+		return localdir.ExplainDenied(err)
 	}
 	if err = write(f); err == nil {
 		err = f.Sync()
@@ -100,7 +100,7 @@ func (d directory) put(_ context.Context, name string, size int64, write func(io
 		osfile.DropCache(written)
 		_ = written.Close() // it was only read
 	}
-	return datadir.SyncDir(dir)
+	return localdir.Sync(dir)
 }
 
 // checkAbsent returns an error that wraps fs.ErrExist if the file exists.
@@ -111,7 +111,7 @@ func checkAbsent(name string) error {
 	} else if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
-	return datadir.ExplainDenied(err)
+	return localdir.ExplainDenied(err)
 }
 
 // renameExclusive renames a file unless the new name exists. That is atomic only with hard links,
@@ -137,16 +137,16 @@ func isSameFile(a, b string) bool {
 
 // checkSpace returns an error if size bytes would nearly fill the disk of dir.
 func checkSpace(dir string, size int64) error {
-	free, spare, known := datadir.Space(dir)
+	free, spare, known := localdir.Space(dir)
 	if !known || free >= size+spare {
 		return nil
 	}
 	need := "backups"
 	if size > 0 {
-		need = "the backup takes " + terminal.BytesText(size) + " and"
+		need = "the backup takes " + phrase.Bytes(size) + " and"
 	}
 	return fmt.Errorf("%s has %s free, but %s must leave %s: free some space, and keep fewer backups", dir,
-		terminal.BytesText(free), need, terminal.BytesText(spare))
+		phrase.Bytes(free), need, phrase.Bytes(spare))
 }
 
 func (d directory) open(_ context.Context, name string) (io.ReadCloser, error) {

@@ -11,9 +11,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/harepost/harepost/cmd/harepost/internal/exit"
-	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 	"github.com/harepost/harepost/engine/backup"
+	"github.com/harepost/harepost/internal/phrase"
 )
 
 // ErrNone means that a target has no backups.
@@ -46,7 +45,7 @@ type Choice struct {
 func Find(ctx context.Context, text string, want Want) (_ *Choice, err error) {
 	t, err := ParseTarget(text)
 	if err != nil {
-		return nil, exit.Usagef("the location of the backup: %w", err)
+		return nil, choiceErrorf("the location of the backup: %w", err)
 	}
 	if b, ok := t.(*bucket); ok && path.Ext(b.prefix) == backupSuffix {
 		return &Choice{Location: t.Locate(""), target: t, entries: []entry{{}}}, nil
@@ -61,7 +60,7 @@ func Find(ctx context.Context, text string, want Want) (_ *Choice, err error) {
 		return nil, err
 	}
 	if named != "" && want.Lineage != "" && named != want.Lineage {
-		return nil, exit.Usagef("the location names the backup timeline %s, but --lineage names %.40q: give only one", named, want.Lineage)
+		return nil, choiceErrorf("the location names the backup timeline %s, but --lineage names %.40q: give only one", named, want.Lineage)
 	}
 	head, err := s.choose(t, cmp.Or(want.Lineage, named))
 	if err != nil {
@@ -96,10 +95,10 @@ func severalStoresError(t Target, stores []*store) error {
 		if name == "" { // the store is the target itself, whose location would cause this error again
 			name = all[0].name
 		}
-		fmt.Fprintf(&lines, "\n  %s  %s; the newest is of %s, with %s", terminal.Word(t.Locate(name)),
-			terminal.Plural(len(all), "backup", "backups"), all[0].time.Format(time.RFC3339), terminal.BytesText(all[0].bytes))
+		fmt.Fprintf(&lines, "\n  %s  %s; the newest is of %s, with %s", phrase.Word(t.Locate(name)),
+			phrase.Plural(len(all), "backup", "backups"), all[0].time.Format(time.RFC3339), phrase.Bytes(all[0].bytes))
 	}
-	return exit.Usagef("%s has the backups of %d stores. A server that starts on an empty disk begins a new one, so the latest may be empty. Name one:%s",
+	return choiceErrorf("%s has the backups of %d stores. A server that starts on an empty disk begins a new one, so the latest may be empty. Name one:%s",
 		t.Locate(""), len(stores), lines.String())
 }
 
@@ -121,9 +120,9 @@ func (s *store) choose(t Target, id string) (*history, error) {
 	var lines strings.Builder
 	for _, h := range choices {
 		l := h.summary()
-		fmt.Fprintf(&lines, "\n  --lineage %-16s  last written %s, %s; %s", l.ID, l.LastWrite.Format(time.RFC3339), terminal.Plural(l.Backups, "backup", "backups"), l.Origin)
+		fmt.Fprintf(&lines, "\n  --lineage %-16s  last written %s, %s; %s", l.ID, l.LastWrite.Format(time.RFC3339), phrase.Plural(l.Backups, "backup", "backups"), l.Origin)
 	}
-	return nil, exit.Usagef("%s. Choose one:%s", problem, lines.String())
+	return nil, choiceErrorf("%s. Choose one:%s", problem, lines.String())
 }
 
 // chooseBackup returns the newest backup that was taken before the given time. It searches the lineage
@@ -248,3 +247,10 @@ func (c *Choice) Fallback(ctx context.Context) *Choice {
 
 // Close closes the idle connections.
 func (c *Choice) Close() { c.target.close() }
+
+// A ChoiceError means that the caller's location or timeline names no backup, or more than one.
+type ChoiceError struct{ error }
+
+func (e *ChoiceError) Unwrap() error { return e.error }
+
+func choiceErrorf(format string, args ...any) error { return &ChoiceError{fmt.Errorf(format, args...)} }

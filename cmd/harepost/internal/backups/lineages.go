@@ -7,8 +7,6 @@ import (
 	"path"
 	"slices"
 	"time"
-
-	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 )
 
 // A Summary describes a lineage for "harepost lineages".
@@ -54,7 +52,7 @@ type Store struct {
 func OpenStore(ctx context.Context, text string) (*Store, error) {
 	t, err := ParseTarget(text)
 	if err != nil {
-		return nil, exit.Usagef("the location of the backups: %w", err)
+		return nil, choiceErrorf("the location of the backups: %w", err)
 	}
 	t, s, _, err := openStore(ctx, t)
 	if err != nil {
@@ -85,7 +83,7 @@ func (s *Store) CheckDeletable(id string) (Summary, error) {
 	all := s.Lineages()
 	i := slices.IndexFunc(all, func(l Summary) bool { return l.ID == id })
 	if i < 0 {
-		return Summary{}, exit.Usagef("%s has no backup timeline %.40q: `harepost lineages list` shows them", s.target.Locate(s.store.folder), id)
+		return Summary{}, choiceErrorf("%s has no backup timeline %.40q: `harepost lineages list` shows them", s.target.Locate(s.store.folder), id)
 	}
 	hasOtherBackup := false
 	for _, h := range s.store.lineages {

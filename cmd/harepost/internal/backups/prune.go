@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+	"github.com/harepost/harepost/internal/phrase"
 )
 
 // pruneIfOwed calls prune if a backup was made since the last prune. It postpones the call while
@@ -144,7 +144,7 @@ const maxLateness = 24 * time.Hour
 // clockDoubt returns why the date of the newest backup may be wrong, or "".
 func (w *writer) clockDoubt(checked []entry) string {
 	if leap := w.Source.ClockLeap(); leap != 0 {
-		return "the system clock has jumped by " + terminal.ShortDuration(leap.Abs())
+		return "the system clock has jumped by " + phrase.Duration(leap.Abs())
 	}
 	if len(checked) < 2 {
 		return ""

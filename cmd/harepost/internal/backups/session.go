@@ -21,7 +21,7 @@ import (
 	"github.com/minio/minio-go/v7/pkg/s3utils"
 	"github.com/minio/minio-go/v7/pkg/signer"
 
-	"github.com/harepost/harepost/cmd/harepost/internal/flagvalue"
+	"github.com/harepost/harepost/transport/cafile"
 )
 
 const (
@@ -177,7 +177,7 @@ func (c *bucketClient) newTransport(secure bool) (*http.Transport, error) {
 		return nil, err
 	}
 	if file := variable("AWS_CA_BUNDLE"); file != "" && secure {
-		if t.TLSClientConfig.RootCAs, _, err = flagvalue.ReadCAs("AWS_CA_BUNDLE", file); err != nil {
+		if t.TLSClientConfig.RootCAs, _, err = cafile.Read("AWS_CA_BUNDLE", file); err != nil {
 			return nil, err
 		}
 	}

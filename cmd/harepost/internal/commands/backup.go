@@ -10,12 +10,12 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/client"
-	"github.com/harepost/harepost/cmd/harepost/internal/datadir"
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/cmd/harepost/internal/remote"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 	"github.com/harepost/harepost/cmd/harepost/internal/view"
 	"github.com/harepost/harepost/engine/backup"
+	"github.com/harepost/harepost/internal/localdir"
 	"github.com/harepost/harepost/internal/osfile"
 )
 
@@ -100,7 +100,7 @@ func (c *BackupCmd) save(sh *terminal.Shell) (summary backup.Summary, err error)
 	dir := filepath.Dir(c.File)
 	f, err := createUnfinished(c.File)
 	if err != nil {
-		return summary, fmt.Errorf("backup: %w", datadir.ExplainDenied(err))
+		return summary, fmt.Errorf("backup: %w", localdir.ExplainDenied(err))
 	}
 	if summary, err = c.fetch(sh, f); err != nil {
 		return summary, errors.Join(err, osfile.Release(f, os.Remove))
@@ -111,7 +111,7 @@ func (c *BackupCmd) save(sh *terminal.Shell) (summary backup.Summary, err error)
 	if err := osfile.Release(f, func(name string) error { return os.Rename(name, c.File) }); err != nil {
 		return summary, fmt.Errorf("backup: %w", errors.Join(err, os.Remove(f.Name())))
 	}
-	if err := datadir.SyncDir(dir); err != nil {
+	if err := localdir.Sync(dir); err != nil {
 		return summary, fmt.Errorf("backup: %w", err)
 	}
 	return summary, nil

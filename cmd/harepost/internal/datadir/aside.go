@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/harepost/harepost/internal/localdir"
 )
 
 // A restore keeps the data that it replaces in a folder of the data directory, because that may be
@@ -44,7 +46,7 @@ func SetAside(dir string, now time.Time) (string, error) {
 		if len(names) == 0 {
 			return "", nil
 		}
-		if err := MakeDir(folder); err != nil {
+		if err := localdir.Make(folder); err != nil {
 			return "", err
 		}
 	}
@@ -52,7 +54,7 @@ func SetAside(dir string, now time.Time) (string, error) {
 		if err := os.Rename(filepath.Join(dir, name), filepath.Join(folder, name)); err != nil {
 			return "", err
 		}
-		if err := errors.Join(SyncDir(folder), SyncDir(dir)); err != nil {
+		if err := errors.Join(localdir.Sync(folder), localdir.Sync(dir)); err != nil {
 			return "", err
 		}
 	}
@@ -60,5 +62,5 @@ func SetAside(dir string, now time.Time) (string, error) {
 	if err := os.Rename(folder, kept); err != nil {
 		return "", err
 	}
-	return kept, SyncDir(dir)
+	return kept, localdir.Sync(dir)
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/harepost/harepost/engine/state"
+	"github.com/harepost/harepost/internal/localdir"
 	"github.com/harepost/harepost/internal/osfile"
 	"github.com/harepost/harepost/internal/syserr"
 	"github.com/harepost/harepost/raftstore"
@@ -54,8 +55,8 @@ func Prepare(dir string) error {
 		if _, err := os.Stat(sub); !errors.Is(err, fs.ErrNotExist) {
 			continue // the engine reports any problem with it
 		}
-		if err := MakeDir(sub); err != nil {
-			return fmt.Errorf("--data-dir: %w", ExplainDenied(err))
+		if err := localdir.Make(sub); err != nil {
+			return fmt.Errorf("--data-dir: %w", localdir.ExplainDenied(err))
 		}
 	}
 	return nil
@@ -68,7 +69,7 @@ func checkDataDir(dir string) error {
 		return nil
 	}
 	if err != nil {
-		return fmt.Errorf("--data-dir: %w", ExplainDenied(err))
+		return fmt.Errorf("--data-dir: %w", localdir.ExplainDenied(err))
 	}
 	if RestoreInterrupted(dir) {
 		return fmt.Errorf("--data-dir: %w", IncompleteRestoreError(dir))
@@ -98,28 +99,9 @@ func CheckStandalone(dir, nodeID string) error {
 	return fmt.Errorf("--data-dir: %s belongs to a cluster node: set --node-id and --cluster-addr, or convert it for a standalone server with `harepost cluster detach`", dir)
 }
 
-// MakeDir creates dir and its parents, accessible only to the owner because they hold payloads. It
-// syncs each parent, so that a power cut cannot remove a directory with acknowledged data.
-func MakeDir(dir string) error {
-	dir = filepath.Clean(dir)
-	parent := filepath.Dir(dir)
-	if _, err := os.Stat(parent); errors.Is(err, fs.ErrNotExist) && parent != dir {
-		if err := MakeDir(parent); err != nil && !errors.Is(err, fs.ErrExist) { // another goroutine may have made it
-			return err
-		}
-	}
-	if err := os.Mkdir(dir, 0o700); err != nil {
-		return err
-	}
-	return SyncDir(parent)
-}
-
 // Lock locks the directory itself until the lock is closed or the process exits. The log and
 // the state have their own lock files, but an operator might delete those as stale.
 func Lock(dir string) (*osfile.DirLock, error) { return osfile.LockDir(dir) }
-
-// SyncDir makes the entries of a directory durable.
-func SyncDir(dir string) error { return wal.SyncDir(osfile.FS, dir) }
 
 // ExplainOpen adds advice for the operator to an error from opening the data directory.
 func ExplainOpen(dir string, err error) error {

@@ -1,6 +1,7 @@
 package offline
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -49,7 +50,7 @@ func openInput(sh *terminal.Shell, text string, want backups.Want) (*input, erro
 	}
 	found, err := backups.Find(sh.Ctx, text, want)
 	if err != nil {
-		return nil, err
+		return nil, choiceAsUsage(err)
 	}
 	if !found.HasLog() && want != (backups.Want{}) {
 		return nil, errNeedsTarget(text)
@@ -128,4 +129,12 @@ func (in *input) Close() error {
 		defer in.choice.Close()
 	}
 	return in.ReadCloser.Close()
+}
+
+// choiceAsUsage gives the status of invalid arguments to an error that asks the user to choose a backup.
+func choiceAsUsage(err error) error {
+	if _, ok := errors.AsType[*backups.ChoiceError](err); ok {
+		return exit.AsUsage(err)
+	}
+	return err
 }

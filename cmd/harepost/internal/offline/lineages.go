@@ -32,7 +32,7 @@ type lineagesListCmd struct {
 func (c *lineagesListCmd) Run(sh *terminal.Shell) error {
 	store, err := backups.OpenStore(sh.Ctx, c.Target)
 	if err != nil {
-		return err
+		return choiceAsUsage(err)
 	}
 	defer store.Close()
 	if c.JSON {
@@ -63,12 +63,12 @@ func (c *lineagesDeleteCmd) Help() string {
 func (c *lineagesDeleteCmd) Run(sh *terminal.Shell) error {
 	store, err := backups.OpenStore(sh.Ctx, c.Target)
 	if err != nil {
-		return err
+		return choiceAsUsage(err)
 	}
 	defer store.Close()
 	l, err := store.CheckDeletable(c.ID)
 	if err != nil {
-		return err
+		return choiceAsUsage(err)
 	}
 	content := fmt.Sprintf("the backup timeline %s with %s and %s in all", l.ID, terminal.Plural(l.Backups, "backup", "backups"), terminal.BytesText(l.Bytes))
 	if err := sh.Confirm(c.Yes, fmt.Sprintf("This would delete %s, last written %s.", content, l.LastWrite.Format(time.RFC3339))); err != nil {

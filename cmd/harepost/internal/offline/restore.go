@@ -17,6 +17,7 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 	"github.com/harepost/harepost/engine/backup"
 	"github.com/harepost/harepost/internal/lineage"
+	"github.com/harepost/harepost/internal/localdir"
 	"github.com/harepost/harepost/internal/osfile"
 )
 
@@ -186,7 +187,7 @@ func (r restoration) begin() (lock *osfile.DirLock, err error) {
 	info, err := os.Lstat(r.staging)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		err = datadir.ExplainDenied(datadir.MakeDir(r.staging))
+		err = localdir.ExplainDenied(localdir.Make(r.staging))
 	case err == nil && !info.IsDir():
 		err = fmt.Errorf("%s is not a directory", r.staging)
 	}
@@ -214,7 +215,7 @@ func (r restoration) reset() error {
 	for _, e := range entries {
 		err = errors.Join(err, os.RemoveAll(r.part(e.Name())))
 	}
-	return errors.Join(err, datadir.MakeDir(r.part(datadir.State)), datadir.MakeDir(r.part(datadir.WAL)))
+	return errors.Join(err, localdir.Make(r.part(datadir.State)), localdir.Make(r.part(datadir.WAL)))
 }
 
 func (r restoration) part(name string) string { return filepath.Join(r.staging, name) }
@@ -233,7 +234,7 @@ func (r restoration) unpack(ctx context.Context, in *input) (backup.Summary, lin
 	from.End()
 	for _, dir := range []string{r.part(datadir.State), r.part(datadir.WAL), r.staging} {
 		if err == nil {
-			err = datadir.SyncDir(dir)
+			err = localdir.Sync(dir)
 		}
 	}
 	if err != nil {
@@ -267,20 +268,20 @@ func (r restoration) finish() error {
 		if err := os.Rename(r.staging, r.dir); err != nil {
 			return err
 		}
-		return datadir.SyncDir(filepath.Dir(r.dir))
+		return localdir.Sync(filepath.Dir(r.dir))
 	}
 	for _, name := range []string{datadir.WAL, datadir.State} {
 		if err := os.Rename(r.part(name), filepath.Join(r.dir, name)); err != nil {
 			return err
 		}
-		if err := errors.Join(datadir.SyncDir(r.dir), datadir.SyncDir(r.staging)); err != nil {
+		if err := errors.Join(localdir.Sync(r.dir), localdir.Sync(r.staging)); err != nil {
 			return err
 		}
 	}
 	if err := errors.Join(os.Remove(r.staging), datadir.KeepOwner(r.dir)); err != nil {
 		return err
 	}
-	return datadir.SyncDir(r.dir)
+	return localdir.Sync(r.dir)
 }
 
 // stoppedBetweenRenames reports whether a restore stopped between its two renames. Only then does

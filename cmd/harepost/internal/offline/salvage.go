@@ -13,6 +13,7 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 	"github.com/harepost/harepost/engine/state"
+	"github.com/harepost/harepost/internal/localdir"
 	"github.com/harepost/harepost/internal/osfile"
 	"github.com/harepost/harepost/wal"
 )
@@ -132,7 +133,7 @@ func copyState(from vfs.FS, dir string) error {
 			return err
 		}
 	}
-	return datadir.SyncDir(dir)
+	return localdir.Sync(dir)
 }
 
 func (r SalvageReport) print(sh *terminal.Shell) {

@@ -19,6 +19,7 @@ import (
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/internal/audit"
 	"github.com/harepost/harepost/internal/lineage"
+	"github.com/harepost/harepost/internal/localdir"
 	"github.com/harepost/harepost/internal/osfile"
 	"github.com/harepost/harepost/wal"
 )
@@ -69,7 +70,7 @@ const partsDir = "log"
 // advance replays the shipped log onto the unpacked backup, and begins a new lineage. parent is the
 // backup's lineage.
 func (r restoration) advance(ctx context.Context, in *input, m backup.Manifest, parent lineage.Lineage, asCopy bool) (_ lineage.Lineage, to reach, err error) {
-	if err := datadir.MakeDir(r.part(partsDir)); err != nil {
+	if err := localdir.Make(r.part(partsDir)); err != nil {
 		return parent, to, err
 	}
 	log, to, err := in.fetchLog(ctx, m, r.part(partsDir))
@@ -95,7 +96,7 @@ func (r restoration) advance(ctx context.Context, in *input, m backup.Manifest, 
 	}
 	f, err := os.OpenFile(filepath.Join(r.part(datadir.State), lineage.FileName), os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
 	if err == nil {
-		err = errors.Join(json.NewEncoder(f).Encode(l), syncedFile{f}.Close(), datadir.SyncDir(r.part(datadir.State)))
+		err = errors.Join(json.NewEncoder(f).Encode(l), syncedFile{f}.Close(), localdir.Sync(r.part(datadir.State)))
 	}
 	return l, to, err
 }
@@ -120,7 +121,7 @@ func (r restoration) rewrite(ctx context.Context, log *backups.Log, last uint64,
 		}
 	}
 	next := wal.Index(st.Applied() + 1)
-	if err := errors.Join(err, st.Close(), os.RemoveAll(r.part(datadir.WAL)), datadir.MakeDir(r.part(datadir.WAL))); err != nil {
+	if err := errors.Join(err, st.Close(), os.RemoveAll(r.part(datadir.WAL)), localdir.Make(r.part(datadir.WAL))); err != nil {
 		return lineage.Lineage{}, err
 	}
 	if err := wal.CreateAt(osfile.FS, r.part(datadir.WAL), next); err != nil {

@@ -10,8 +10,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/harepost/harepost/cmd/harepost/internal/datadir"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+	"github.com/harepost/harepost/internal/localdir"
 	"github.com/harepost/harepost/internal/osfile"
 )
 
@@ -39,7 +39,7 @@ func tempPlaces(dataDir string) []tempPlace {
 }
 
 func (p tempPlace) checkSpace(bytes int64) error {
-	free, spare, known := datadir.Space(p.dir)
+	free, spare, known := localdir.Space(p.dir)
 	if p.isShared {
 		bytes += spare
 	}

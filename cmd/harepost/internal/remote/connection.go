@@ -17,6 +17,7 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/resolve"
 	"github.com/harepost/harepost/cmd/harepost/internal/version"
 	"github.com/harepost/harepost/internal/weburl"
+	"github.com/harepost/harepost/transport/cafile"
 )
 
 // defaultURL repeats the default of Flags.URL.
@@ -120,7 +121,7 @@ func (c Flags) HTTP() (base string, h *http.Client, err error) {
 	if err != nil {
 		return "", nil, err
 	}
-	cas, _, err := flagvalue.ReadCAs("--"+c.Prefix+"tls-ca", c.CAFile)
+	cas, _, err := cafile.Read("--"+c.Prefix+"tls-ca", c.CAFile)
 	if err != nil {
 		return "", nil, exit.With(exit.Usage, err)
 	}

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/cmd/harepost/internal/backups"
-	"github.com/harepost/harepost/cmd/harepost/internal/datadir"
 	"github.com/harepost/harepost/internal/cron"
+	"github.com/harepost/harepost/internal/localdir"
 )
 
 type backupFlags struct {
@@ -91,7 +91,7 @@ func realPath(path string) string {
 // isTemporary reports whether path is in a service's private temporary directories or its runtime
 // directory. Those are the only ones beside its data that the unit may write to by default.
 func isTemporary(path string) bool {
-	return datadir.UnderSystemd() && slices.ContainsFunc([]string{"/tmp", "/var/tmp", os.Getenv("RUNTIME_DIRECTORY")},
+	return localdir.UnderSystemd() && slices.ContainsFunc([]string{"/tmp", "/var/tmp", os.Getenv("RUNTIME_DIRECTORY")},
 		func(dir string) bool { return dir != "" && isWithin(path, dir) })
 }
 

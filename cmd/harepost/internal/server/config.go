@@ -25,6 +25,7 @@ import (
 	"github.com/harepost/harepost/internal/osfile"
 	"github.com/harepost/harepost/internal/publicurl"
 	"github.com/harepost/harepost/transport"
+	"github.com/harepost/harepost/transport/cafile"
 )
 
 // Config holds the validated flags and the values parsed from them.
@@ -98,7 +99,7 @@ func (c *Cmd) load(logs io.Writer) (cfg Config, mistakes []error) {
 		c.checkCluster,
 		func() (err error) { cfg.joinToken, err = c.joinToken(); return err },
 		func() (err error) {
-			cfg.rootCAs, cfg.caWarning, err = flagvalue.ReadCAs("--egress-ca", c.EgressCA)
+			cfg.rootCAs, cfg.caWarning, err = cafile.Read("--egress-ca", c.EgressCA)
 			return err
 		},
 		cfg.openKeyring,

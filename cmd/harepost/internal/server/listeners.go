@@ -10,9 +10,9 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/harepost/harepost/cmd/harepost/internal/datadir"
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/cmd/harepost/internal/flagvalue"
+	"github.com/harepost/harepost/internal/localdir"
 	"github.com/harepost/harepost/internal/syserr"
 )
 
@@ -130,7 +130,7 @@ func listenUnix(path string) (net.Listener, error) {
 	}
 	ln, err := net.Listen("unix", path)
 	if err != nil {
-		return nil, datadir.ExplainDenied(err)
+		return nil, localdir.ExplainDenied(err)
 	}
 	if err := os.Chmod(path, unixSocketMode); err != nil {
 		ln.Close()

@@ -9,6 +9,7 @@ import (
 
 	"github.com/harepost/harepost/cmd/harepost/internal/flagvalue"
 	"github.com/harepost/harepost/engine/seal"
+	"github.com/harepost/harepost/transport/cafile"
 )
 
 // A reloader reads the files of certificates and secrets again while the server runs.
@@ -75,7 +76,7 @@ func (r *reloader) reload(ctx context.Context) {
 }
 
 func (r *reloader) loadEgressCA() error {
-	pool, warning, err := flagvalue.ReadCAs("--egress-ca", r.cfg.EgressCA)
+	pool, warning, err := cafile.Read("--egress-ca", r.cfg.EgressCA)
 	if warning != "" {
 		r.log.Warn(warning)
 	}

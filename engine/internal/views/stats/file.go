@@ -17,7 +17,7 @@ import (
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/internal/stored/codec"
 	"github.com/harepost/harepost/engine/internal/stored/wire"
-	"github.com/harepost/harepost/wal"
+	"github.com/harepost/harepost/internal/osfile"
 )
 
 // The file is replaced as a whole. Its layout is:
@@ -146,7 +146,7 @@ func (c *Collector) writeFile(name string, encode func(io.Writer) error) error {
 	if err := c.fs.Rename(temporary, path); err != nil {
 		return err
 	}
-	return errors.Join(wal.SyncDir(c.fs, c.dir), wal.SyncDir(c.fs, c.fs.PathDir(c.dir)))
+	return errors.Join(osfile.SyncDir(c.fs, c.dir), osfile.SyncDir(c.fs, c.fs.PathDir(c.dir)))
 }
 
 // encode writes the file's content. It drops the series that have been idle for a week.

@@ -1,4 +1,5 @@
-package flagvalue
+// Package cafile reads a file of certificate authorities that a flag or a variable names.
+package cafile
 
 import (
 	"crypto/x509"
@@ -13,9 +14,9 @@ import (
 // maxCABytes bounds a file of certificate authorities.
 const maxCABytes = 16 << 20
 
-// ReadCAs returns the system's CAs plus those in a PEM file. If file is empty it returns nil, which
+// Read returns the system's CAs plus those in a PEM file. If file is empty it returns nil, which
 // selects the system's CAs. The warning is empty unless the file also has damaged certificates.
-func ReadCAs(flag, file string) (pool *x509.CertPool, warning string, err error) {
+func Read(flag, file string) (pool *x509.CertPool, warning string, err error) {
 	if file == "" {
 		return nil, "", nil
 	}

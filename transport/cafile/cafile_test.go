@@ -1,4 +1,4 @@
-package flagvalue
+package cafile
 
 import (
 	"crypto/x509"
@@ -18,7 +18,7 @@ func TestCAFileIsReadInEveryForm(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "ca.pem")
 	for form, text := range forms {
 		cmdtest.WriteFile(t, file, []byte(text))
-		roots, warning, err := ReadCAs("--egress-ca", file)
+		roots, warning, err := Read("--egress-ca", file)
 		if err != nil || warning != "" {
 			t.Errorf("%s: %v %s", form, err, warning)
 			continue
@@ -47,7 +47,7 @@ func TestDamagedCABesideAGoodOneGetsAWarning(t *testing.T) {
 		"a copy and key": {good + "-----BEGIN PRIVATE KEY-----\nAAAA\n-----END PRIVATE KEY-----\n", false},
 	} {
 		for _, text := range []string{good + c.other, c.other + good} {
-			_, warning, err := ReadCAs("--egress-ca", cmdtest.TempFile(t, text))
+			_, warning, err := Read("--egress-ca", cmdtest.TempFile(t, text))
 			if err != nil || strings.HasPrefix(warning, "--egress-ca skips 1 damaged certificate in ") != c.warns {
 				t.Errorf("%s: %v, with the warning %q", name, err, warning)
 			}

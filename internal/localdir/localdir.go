@@ -1,10 +1,13 @@
-package datadir
+// Package localdir creates and examines the local directories that hold data or backups, and words
+// the advice for one that cannot be used. It has no goroutines.
+package localdir
 
 import (
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"syscall"
 
 	"github.com/harepost/harepost/internal/osfile"
@@ -40,3 +43,22 @@ func Space(dir string) (freeBytes, spareBytes int64, known bool) {
 	disk, err := osfile.FS.GetDiskUsage(dir)
 	return int64(disk.AvailBytes), min(int64(disk.TotalBytes/sparePart), maxSpareBytes), err == nil
 }
+
+// Make creates dir and its parents, accessible only to the owner because they hold payloads. It
+// syncs each parent, so that a power cut cannot remove a directory with acknowledged data.
+func Make(dir string) error {
+	dir = filepath.Clean(dir)
+	parent := filepath.Dir(dir)
+	if _, err := os.Stat(parent); errors.Is(err, fs.ErrNotExist) && parent != dir {
+		if err := Make(parent); err != nil && !errors.Is(err, fs.ErrExist) { // another goroutine may have made it
+			return err
+		}
+	}
+	if err := os.Mkdir(dir, 0o700); err != nil {
+		return err
+	}
+	return Sync(parent)
+}
+
+// Sync makes the entries of a directory durable.
+func Sync(dir string) error { return osfile.SyncDir(osfile.FS, dir) }
