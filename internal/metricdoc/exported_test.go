@@ -12,7 +12,7 @@ import (
 // stay in the manual, and the labels of every metric show in a diff.
 func TestCatalogHasExactlyTheExportedMetrics(t *testing.T) {
 	exported := map[string]bool{} // by header
-	for _, dir := range []string{"cmd/harepost/internal/server", "cmd/harepost/internal/backups", "engine"} {
+	for _, dir := range []string{"cmd/harepost/internal/server", "engine/backups", "engine"} {
 		list, err := os.ReadFile("../../" + dir + "/testdata/expected/metrics.txt")
 		must.NoError(t, err)
 		for line := range strings.Lines(string(list)) {

@@ -39,7 +39,7 @@ tags:
 x-packages:
   api: api
   attemptview: api/internal/attemptview
-  backups: cmd/harepost/internal/backups
+  backups: engine/backups
   condition: internal/condition
   conditionview: api/internal/conditionview
   credentialview: api/internal/credentialview

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/harepost/harepost/cmd/harepost/internal/backups"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+	"github.com/harepost/harepost/engine/backups"
 )
 
 // LineagesCmd implements "harepost lineages".

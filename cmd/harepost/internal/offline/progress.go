@@ -7,8 +7,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/harepost/harepost/cmd/harepost/internal/backups"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+	"github.com/harepost/harepost/engine/backups"
 )
 
 // A progress shows how far one step of a restore or a check has come.

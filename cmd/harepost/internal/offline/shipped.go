@@ -11,10 +11,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/harepost/harepost/cmd/harepost/internal/backups"
 	"github.com/harepost/harepost/cmd/harepost/internal/datadir"
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/engine/backup"
+	"github.com/harepost/harepost/engine/backups"
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/internal/audit"

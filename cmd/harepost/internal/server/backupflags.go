@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/harepost/harepost/cmd/harepost/internal/backups"
+	"github.com/harepost/harepost/engine/backups"
 	"github.com/harepost/harepost/internal/cron"
 	"github.com/harepost/harepost/internal/localdir"
 )

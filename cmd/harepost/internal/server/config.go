@@ -16,10 +16,10 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/harepost/harepost/api"
-	"github.com/harepost/harepost/cmd/harepost/internal/backups"
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/cmd/harepost/internal/flagvalue"
 	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/engine/backups"
 	"github.com/harepost/harepost/engine/seal"
 	"github.com/harepost/harepost/internal/descriptors"
 	"github.com/harepost/harepost/internal/osfile"
