@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/engine"
-	"github.com/harepost/harepost/transport"
 	outbound "github.com/harepost/harepost/transport"
 )
 
@@ -78,7 +77,7 @@ func (simEgress) CheckKnown(string, uint16) (bool, error)             { return t
 func (simEgress) CheckHost(context.Context, string, uint16) error     { return nil }
 func (simEgress) LookupTXT(context.Context, string) ([]string, error) { return nil, nil }
 
-func (simEgress) CheckRequest(context.Context, *transport.Request, time.Duration) *transport.BlockedError {
+func (simEgress) CheckRequest(context.Context, *outbound.Request, time.Duration) *outbound.BlockedError {
 	return nil
 }
 

@@ -121,8 +121,8 @@ func AppendAttempt(dst []byte, a *Attempt) []byte {
 	return wire.AppendBytes(dst, b)
 }
 
-// triedWarning fills the field of warnings if that is stored only because Tried follows it. Releases
-// up to 0.7.0 show this text, where an empty field would give them an empty warning.
+// triedWarning fills the field of warnings if that is stored only because Tried follows it. Readers
+// of this field would take an empty one for an empty warning.
 const triedWarning = "several addresses were tried"
 
 // The flags of an attempt. They cannot share the byte of Timing.Reused, because earlier releases
