@@ -47,6 +47,11 @@ func fillEnded(t *testing.T, s *State, n, rare int) {
 			t.Fatal(err)
 		}
 		entries = entries[:0]
+		// On a busy machine, flushes and compactions would lag, and the tables would differ from run to run.
+		eventually(func() bool {
+			m := s.Metrics()
+			return m.Flush.NumInProgress == 0 && m.Compact.NumInProgress == 0
+		})
 	}
 	apply()
 	for i := range n {
