@@ -1,7 +1,6 @@
 package api
 
 import (
-	"fmt"
 	"strings"
 	"testing"
 
@@ -36,10 +35,8 @@ func TestAccounts(t *testing.T) {
 	refuse(`{"name":"a\nb"}`, "name")
 	refuse(`{"name":"`+strings.Repeat("x", 129)+`"}`, "name", "128")
 	refuse(`{"name":"a","name":"b"}`, "duplicate")
-	warned := s.do("POST", "/v1/accounts", adminToken, `{"name":"x","plan":"free"}`).want(201)
-	if fmt.Sprint(warned["warnings"]) != `[unknown field "plan" ignored]` {
-		t.Errorf("warnings %v", warned["warnings"])
-	}
+	s.do("POST", "/v1/accounts", adminToken, `{"name":"x","plan":"free"}`).refused(400, "plan")
+	s.do("POST", "/v1/accounts", adminToken, `{"name":"x","plan":null}`).want(201)
 }
 
 // A key works from its creation until its deletion.
@@ -68,10 +65,8 @@ func TestKeys(t *testing.T) {
 	for _, body := range []string{`{`, `[1]`, `null`, `{"name":"a","name":"b"}`, `{} {}`} {
 		s.do("POST", "/v1/keys", first, body).refused(400)
 	}
-	third := s.do("POST", "/v1/keys", first, `{"label":"ci"}`).want(201)
-	if fmt.Sprint(third["warnings"]) != `[unknown field "label" ignored]` {
-		t.Errorf("warnings %v", third["warnings"])
-	}
+	s.do("POST", "/v1/keys", first, `{"label":"ci"}`).refused(400, "label", "name")
+	s.do("POST", "/v1/keys", first, `{"name":"ci"}`).want(201)
 	s.do("POST", "/v1/keys", first, "").refused(400, "too many", "3")
 	other := s.account()
 	s.do("DELETE", "/v1/keys/"+id, other, "").refused(404)

@@ -66,7 +66,7 @@ func TestAdminAccounts(t *testing.T) {
 	}
 	change(`{"name":"renamed"}`, `"name":"renamed","rate_limit_per_minute":null,"suspended":false,"trusted":false,"created_at":"TIME"`)
 	change(`{"rate_limit_per_minute":7}`, `"name":"renamed","rate_limit_per_minute":7,"suspended":false,"trusted":false,"created_at":"TIME"`)
-	change(`{"suspended":true,"name":null,"plan":1}`, `"name":"renamed","rate_limit_per_minute":7,"suspended":true,"trusted":false,"created_at":"TIME","warnings":\["unknown field \\"plan\\" ignored"\]`)
+	change(`{"suspended":true,"name":null,"plan":null}`, `"name":"renamed","rate_limit_per_minute":7,"suspended":true,"trusted":false,"created_at":"TIME"`)
 	change(`{"rate_limit_per_minute":0}`, `"name":"renamed","rate_limit_per_minute":0,"suspended":true,"trusted":false,"created_at":"TIME"`)
 	change(`{"rate_limit_per_minute":null,"suspended":false}`, `"name":"renamed","rate_limit_per_minute":null,"suspended":false,"trusted":false,"created_at":"TIME"`)
 	change(`{}`, `"name":"renamed","rate_limit_per_minute":null,"suspended":false,"trusted":false,"created_at":"TIME"`)
@@ -219,9 +219,7 @@ func TestRotateSigningSecret(t *testing.T) {
 	refuse(`{"overlap_seconds":"1"}`, "overlap_seconds", "a string")
 	refuse(`{"overlap_seconds":0.5}`, "overlap_seconds")
 	refuse(`[1]`)
-	if w := s.do("POST", "/v1/signing-secret/rotate", key, `{"overlap":1}`).want(200)["warnings"]; w == nil {
-		t.Error("no warning of an unknown field")
-	}
+	s.do("POST", "/v1/signing-secret/rotate", key, `{"overlap":1}`).refused(400, "overlap_seconds")
 }
 
 // refusedAdmin provokes the errors of the admin routes.

@@ -46,7 +46,7 @@ func TestBatch(t *testing.T) {
 			`{"target":"`+form+`/0","headers":{"X-One":"\u0031"},"body":{"a": 1}}`,
 			`{"target":"`+form+`/1","method":"BREW"}`,
 			`{"target":"https://not-verified.example/"}`,
-			`{"target":"`+form+`/3","idempotency_key":"k\u0033","typo":1}`,
+			`{"target":"`+form+`/3","idempotency_key":"k\u0033","headers":{"Host":"a"}}`,
 			`[]`,
 			`{"target":"`+form+`/3","idempotency_key":"k3"}`,
 			`null`,

@@ -93,7 +93,8 @@ func TestErrorsOfCallbacksNameTheirField(t *testing.T) {
 		unverified := send(`{"target":"https://unverified.example.com/"}`)
 		s.do("POST", "/v1/send", key, unverified).refused(403, field+": Verify unverified.example.com")
 		s.do("POST", "/v1/send/batch", key, "["+unverified+","+send("null")+"]").wantParts(202, field+": Verify", "queue_id")
-		s.do("POST", "/v1/send", key, send(`{`+local+`,"body":1,"delivery":{"max_attempts":99}}`)).wantParts(202, field+".body", field+".delivery.max_attempts")
+		s.do("POST", "/v1/send", key, send(`{`+local+`,"delivery":{"max_attempts":99}}`)).wantParts(202, field+".delivery.max_attempts")
+		s.do("POST", "/v1/send", key, send(`{`+local+`,"body":1}`)).refused(400, field+".body")
 	}
 	s.do("POST", "/v1/send", key, `{`+local+`,"failure_callback":{`+local+`,"each_attempt":true}}`).refused(400, "failure_callback.each_attempt")
 }

@@ -84,7 +84,7 @@ func TestChangeDestination(t *testing.T) {
 	f("your-app.com:443", `{"rate":null}`, "https://your-app.com:443", nil, 3.0)
 	f("https:%2F%2Fyour-app.com", `{"parallelism":null}`, "https://your-app.com:443", nil, nil)
 	s.do("GET", "/v1/destinations/your-app.com", key, "").refused(404) // deleted with its last limit
-	f("flow:shop%2F1", `{"rate":2,"parallelism":1,"x":1}`, "flow:shop/1", 2.0, 1.0)
+	f("flow:shop%2F1", `{"rate":2,"parallelism":1}`, "flow:shop/1", 2.0, 1.0)
 
 	// A send cannot override a limit set by PATCH until that limit is removed.
 	target := startReceiver(t, 200)

@@ -186,7 +186,6 @@ func TestScheduleThatIsWrittenBackHasOnlyRealWarnings(t *testing.T) {
 		return fmt.Sprint(s.do("PUT", "/v1/schedules/"+id, key, string(body)).want(200)["warnings"])
 	}
 	must.Equal(t, "a new target", writeBack("a", func(v map[string]any) { v["send"].(map[string]any)["target"] = target.url + "/new" }), "<nil>")
-	must.Equal(t, "a typo", writeBack("a", func(v map[string]any) { v["timezon"] = "UTC" }), `[unknown field "timezon" ignored]`)
 	must.Equal(t, "the wrong target", writeBack("a", func(v map[string]any) { v["target"] = "https://example.com" }), "[target is ignored: change send.target instead]")
 	if got := writeBack("a", func(v map[string]any) { v["id"] = "other" }); !strings.Contains(got, `from "a" to "other"`) {
 		t.Errorf("another id has the warnings %s", got)
@@ -218,9 +217,8 @@ func TestIgnoredValuesAreNamed(t *testing.T) {
 	s.do("POST", destinations, key, `{"type":"pollingEndpoint","eventTypes":["b"]}`).want(422)
 
 	const messages = "/api/v1/app/shop/msg"
-	s.do("POST", messages, key, `{"eventType":"a","payload":{},"Dry-Run":true}`).wantWarning(202, "dry_run is ignored")
 	s.do("POST", messages, key, `{"eventType":"a","payload":{"dry_run":true},"dryRun":"off"}`).wantWarning(202, "")
-	s.do("DELETE", "/api/v1/event-type/a", key, `{"dryRun":true}`).wantWarning(204, "dry_run is ignored")
+	s.do("DELETE", "/api/v1/event-type/a", key, `{"dryRun":true}`).wantParts(400, "has no dry run")
 	s.do("POST", "/v1/deliveries/cancel?dry-run=No", key, `{"filter":{}}`).want(202)
 }
 

@@ -52,7 +52,9 @@ func TestKeyRequestRefusesBadInput(t *testing.T) {
 	} {
 		s.do("POST", "/v1/keys", key, body).refused(400, word)
 	}
-	s.do("POST", "/v1/keys?comment=a", key, `{"comment":"a"}`).wantParts(201, "warnings")
+	s.do("POST", "/v1/keys", key, `{"read_only":true}`).refused(400, "read_only", "scope")
+	s.do("POST", "/v1/keys", key, `{"scopes":null}`).refused(400, "scopes")
+	s.do("POST", "/v1/keys", key, `{"comment":null}`).want(201)
 	for _, name := range []string{"scope", "payloads", "expires_at", "Scopes"} {
 		s.do("POST", "/v1/keys?"+name+"=read", key, "").refused(400, name, "body")
 		s.do("POST", "/v1/operator-tokens?"+name+"=read", adminToken, `{"scope":"read"}`).refused(400, name, "body")

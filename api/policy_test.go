@@ -18,8 +18,9 @@ func TestDefaultPolicyIsChangedFieldByField(t *testing.T) {
 	s := startServer(t, Options{}, nil)
 	key, other := s.account(), s.account()
 	s.do("GET", "/v1/default-policy", key, "").wantParts(200, serverPolicy)
-	s.do("PATCH", "/v1/default-policy", key, `{"max_attempts":99,"backoff":"fixed","retry_on":[423,409],"tries":1}`).
-		wantParts(200, `"max_attempts":25`, `"max_attempts is treated as 25`, `unknown field \"tries\"`)
+	s.do("PATCH", "/v1/default-policy", key, `{"max_attempts":99,"backoff":"fixed","retry_on":[423,409]}`).
+		wantParts(200, `"max_attempts":25`, `"max_attempts is treated as 25`)
+	s.do("PATCH", "/v1/default-policy", key, `{"attempts":1}`).refused(400, "did you mean", "max_attempts")
 	s.do("PATCH", "/v1/default-policy", key, `{"timeout_ms":2000,"jitter":"up"}`).refused(400, "jitter", "full or none")
 	s.do("PATCH", "/v1/default-policy", key, `{"backoff":null,"retry_on":null,"jitter":"none","base_delay_ms":200,"respect_retry_after":false}`).want(200)
 	read := s.do("GET", "/v1/default-policy", key, "")

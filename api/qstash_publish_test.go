@@ -243,7 +243,7 @@ func TestPublishRefusalsSayWhatToDo(t *testing.T) {
 		name, _, _ := strings.Cut(header, ":")
 		s.do("POST", publish+"http://127.0.0.1:9999/", key, "", header).refused(400, name, words)
 	}
-	s.do("POST", "/v2/queues", key, `{"queueName":"q","paralelism":2}`).refused(400, "paralelism", "there are queueName")
+	s.do("POST", "/v2/queues", key, `{"queueName":"q","paralelism":2}`).refused(400, "paralelism", "parallelism")
 	s.do("POST", "/v2/topics/g/endpoints", s.trustedKey(), `{"endpoints":[{"url":"https://10.1.2.3/"}]}`).refused(400, "--egress-allow")
 	s.do("POST", publish+"http://127.0.0.1:9999/", key, "", "Upstash-Forward-Authorization: x").refused(403, "Authorization", "--trusted")
 	s.do("POST", publish+"http://app:3000/", key, "").refused(400, "--trusted", "--egress-allow")

@@ -34,7 +34,7 @@ func TestQueueShowsItsLagAndWhyDeliveriesWait(t *testing.T) {
 	s.do("GET", "/v1/deliveries/"+second, key, "").wantParts(200, `"waiting_for":"queue"`, `"held_by":"queue"`)
 	s.do("GET", "/v1/search?q=MAI", key, "").wantParts(200, `"kind":"queue","id":"mail"`)
 	s.do("POST", "/v1/queues/mail/pause", key, "").wantParts(200, `"paused":true`)
-	s.do("PATCH", "/v1/queues/mail", key, `{"parallelism":5,"title":"x"}`).wantParts(200, `"name":"mail","parallelism":5,"paused":true,"lag":2,"active":1`, "warnings")
+	s.do("PATCH", "/v1/queues/mail", key, `{"parallelism":5}`).wantParts(200, `"name":"mail","parallelism":5,"paused":true,"lag":2,"active":1`)
 	for _, id := range []string{first, second} {
 		s.do("GET", "/v1/deliveries/"+id, key, "").wantParts(200, `"waiting_for":"paused"`, `"held_by":"queue"`)
 	}

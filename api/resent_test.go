@@ -37,7 +37,7 @@ func TestResentRequestUsesNoAttemptAndIsShown(t *testing.T) {
 	var timing map[string]any
 	eventually(t, "a send is resent", func() bool {
 		takeArrivals()
-		id := s.sendOK(key, `{"target":"`+target.URL+`","body":"{}","policy":{"max_attempts":1}}`)
+		id := s.sendOK(key, `{"target":"`+target.URL+`","body":"{}","delivery":{"max_attempts":1}}`)
 		attempts = s.awaitFinal(key, id)["attempts"].([]any)
 		timing = attempts[0].(map[string]any)["timing"].(map[string]any)
 		return timing["resent"] == true

@@ -63,9 +63,9 @@ func TestScheduleKeepsItsSendThroughChanges(t *testing.T) {
 	key, target := s.account(), startReceiver(t, 200)
 	const path = "/v1/schedules/nightly"
 	body := strings.Repeat("x", 100_000) // above the limit of other routes
-	s.do("PUT", path, key, `{"cron":"`+rarely+`","timezone":"Europe/Berlin","paused":true,"colour":1,"send":{"target":"`+target.url+
+	s.do("PUT", path, key, `{"cron":"`+rarely+`","timezone":"Europe/Berlin","paused":true,"send":{"target":"`+target.url+
 		`","method":"PUT","headers":{"X-Job":"report"},"body":"`+body+`","labels":["a"],"delivery":{"max_attempts":99}}}`).
-		wantParts(201, `"next_run_at":null`, `"next_runs":[]`, `"body_bytes":100000`, `colour`, `send: delivery.max_attempts is treated as 25`)
+		wantParts(201, `"next_run_at":null`, `"next_runs":[]`, `"body_bytes":100000`, `send: delivery.max_attempts is treated as 25`)
 	s.do("PATCH", path, key, `{"description":"Nightly report","skip_if_pending":true}`).
 		wantParts(200, `"timezone":"Europe/Berlin"`, `"paused":true`, `"skip_if_pending":true`)
 

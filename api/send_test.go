@@ -58,10 +58,10 @@ func TestSendAndLookup(t *testing.T) {
 	a := s.do("POST", "/v1/send", key, `{"target":"`+r.url+`/hook?a=%2F","method":"PUT",
 		"headers":{"X-Event":"paid","Authorization":"Bearer receiver"},
 		"body": { "id" : 1.50, "t":"\u00e9" } ,
-		"idempotency_key":"ord_123-paid","sign":true,"metadata":{"order": 123},"labels":["orders","eu"],"colour":"red"}`)
+		"idempotency_key":"ord_123-paid","sign":true,"metadata":{"order": 123},"labels":["orders","eu"]}`)
 	sent := a.want(202)
 	a.wantBody(`{"queue_id":"hr_[0-9a-z]{26}","status":"queued","created_at":"TIME","idempotency_key":"ord_123-paid",` +
-		`"warnings":\["header \\"Authorization\\" is not forwarded","unknown field \\"colour\\" ignored"\]}`)
+		`"warnings":\["header \\"Authorization\\" is not forwarded"\]}`)
 	id := sent["queue_id"].(string)
 	s.do("GET", "/v1/deliveries/"+id, key, "").want(200)
 

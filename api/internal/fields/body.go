@@ -10,7 +10,7 @@ import (
 )
 
 // A Body is a request's body under /v1 or /v2. It has the rules of a [jsondec.Decoder]: the first
-// error is a 400 that names its field, and an unread field is a warning.
+// error is a 400 that names its field, and so is an unknown field.
 type Body struct {
 	*Object
 	rules    bodyRules
@@ -20,14 +20,14 @@ type Body struct {
 // ParseBody reads a body, which must be a JSON object.
 func ParseBody(raw []byte, maxWarnings int) *Body {
 	b := &Body{warnings: jsondec.Warnings{Limit: maxWarnings}}
-	b.Object = Parse(&b.rules, raw, TrackUnread)
+	b.Object = Parse(&b.rules, raw, 0)
 	return b
 }
 
 // Check records err, unless it is nil or follows another error.
 func (b *Body) Check(err error) { b.rules.check(err) }
 
-// Err returns the first error. It is for a route without warnings.
+// Err returns the first error so far.
 func (b *Body) Err() error { return b.rules.err }
 
 // Warn adds a warning, unless it is empty.
@@ -37,10 +37,12 @@ func (b *Body) Warn(text string) {
 	}
 }
 
-// Finish returns the warnings, with one for each unread field, and the first error. Call it once.
+// Finish returns the warnings, and the first error, or else an error for an unknown field. A handler must
+// call it after its last field, and before it changes anything.
 func (b *Body) Finish() (*jsondec.Warnings, error) {
-	for _, name := range b.Unread() {
-		b.warnings.UnknownField("", []byte(name))
+	for f := range b.Unknown() {
+		b.Check(jsondec.UnknownField(nameOf(f), f.knownPaths()))
+		break
 	}
 	return &b.warnings, b.Err()
 }
@@ -59,7 +61,7 @@ func (r *bodyRules) Members(f Field) (members []Member) {
 	d.Reset(f.Raw)
 	err := d.ReadBody(func(name []byte) error {
 		value, err := d.Value()
-		members = append(members, Member{name, value})
+		members = append(members, Member{Name: name, Value: value})
 		return err
 	})
 	if err != nil {

@@ -18,7 +18,10 @@ type Dialect interface {
 }
 
 // A Member is an unquoted name and its valid JSON value. Both may alias the request.
-type Member struct{ Name, Value []byte }
+type Member struct {
+	Name, Value []byte
+	isRead      bool
+}
 
 // RequiredRule is the rule with which [Field.Required] fails.
 const RequiredRule = "is required"
@@ -28,10 +31,5 @@ const repeatedRule = "is given twice"
 // Options apply to a body and to the objects in it.
 type Options uint8
 
-const (
-	// AnyCase matches names regardless of case, "_" and "-". Two members that match one name are an
-	// error.
-	AnyCase Options = 1 << iota
-	// TrackUnread enables [Object.Unread], at the cost of a map for each object.
-	TrackUnread
-)
+// AnyCase matches names regardless of case, "_" and "-". Two members that match one name are an error.
+const AnyCase Options = 1

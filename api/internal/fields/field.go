@@ -165,16 +165,11 @@ func (f Field) Object() *Object { return f.ObjectWith(0) }
 
 // ObjectWith is like Object, but adds options to the options of the enclosing object.
 func (f Field) ObjectWith(options Options) *Object {
-	p := f.parent
 	var members []Member
 	if f.Raw = f.RawObject(); f.Raw != nil {
-		members = p.dialect.Members(f)
+		members = f.parent.dialect.Members(f)
 	}
-	o := newObject(p.dialect, p.options|options, new(f), members)
-	if p.read != nil {
-		p.read[f.name] = o
-	}
-	return o
+	return f.open(options, members)
 }
 
 // Each calls read for each item of a list, and reports whether the field has a list. allowed
@@ -183,7 +178,7 @@ func (f Field) Each(allowed string, read func(item Field)) bool {
 	if !f.is('[', allowed) {
 		return false
 	}
-	list, index := newObject(f.parent.dialect, f.parent.options, new(f), nil), 0
+	list, index := f.open(0, nil), 0
 	r := jsondec.NewReader(f.Raw)
 	_ = r.Elements(func() error { // Raw is valid
 		raw, err := r.Value()

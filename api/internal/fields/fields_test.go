@@ -2,7 +2,6 @@ package fields
 
 import (
 	"fmt"
-	"strings"
 	"testing"
 
 	"github.com/harepost/harepost/test/must"
@@ -34,13 +33,20 @@ func TestBodyNamesTheFieldOfItsFirstError(t *testing.T) {
 	}
 }
 
-func TestBodyWarnsOfUnreadFieldsInTheirOrder(t *testing.T) {
-	in := ParseBody([]byte(`{"clientId":"a","quota":{"limit":1,"b":2},"headers":{"c":"d"},"paused":null,"e":1}`), 2)
-	readSample(in.Object)
-	in.Has("quota") // asking again must not forget its members
-	w, err := in.Finish()
-	must.Equal(t, "the error", err, nil)
-	must.Equal(t, "the warnings", strings.Join(w.Texts(), "; "), `unknown field "clientId" ignored; unknown field "quota.b" ignored; and 1 more`)
+func TestBodyRefusesUnknownFieldAndNamesTheNearest(t *testing.T) {
+	for body, want := range map[string]string{
+		`{"clientId":"a"}`:            `unknown field "clientId": did you mean "client_id"? Otherwise remove it`,
+		`{"limit":1}`:                 `unknown field "limit": did you mean "quota.limit"? Otherwise remove it`,
+		`{"quota":{"limit":1,"b":2}}`: `unknown field "quota.b": remove it, or use one of limit`,
+		`{"paused":1,"e":1}`:          "invalid paused: paused is a number; it must be true or false",
+		`{"e":null,"quota":{"b":null},"headers":{"c":"d"},"dry_run":false}`: "<nil>",
+	} {
+		in := ParseBody([]byte(body), 2)
+		readSample(in.Object)
+		in.Has("quota") // asking again must not forget its members
+		_, err := in.Finish()
+		must.Equal(t, body, fmt.Sprint(err), want)
+	}
 }
 
 func TestSecretBodyAcceptsAnyCaseAndRepeatsNoValue(t *testing.T) {
@@ -52,7 +58,7 @@ func TestSecretBodyAcceptsAnyCaseAndRepeatsNoValue(t *testing.T) {
 		`{"Quota":{"limit":"s3cret"}}`:                 "Quota.limit must be a whole number",
 		`{"quota":{"limit":11}}`:                       "quota.limit must be from 1 to 10",
 		`{"labels":["a",7]}`:                           "labels.1 must be a string",
-		`{"quota":{"b":"s3cret"}}`:                     "quota.b is not a known field: correct or remove it",
+		`{"quota":{"b":"s3cret"}}`:                     "quota.b is not a known field: remove it, or use one of limit",
 		`{"clientId":"a","headers":{"b":"c","B":"d"}}`: "<nil>",
 	} {
 		in := ParseSecretBody([]byte(body))

@@ -16,9 +16,10 @@ type Object struct {
 	of      *Field // whose value it is; nil for the body
 	members []Member
 
-	// read has the names that have been asked for, each with its Object if it was opened as one.
-	// It is nil if nothing is to be reported as unread.
-	read map[string]*Object
+	asked    []string  // the names that the handler has asked for, whether or not they are present
+	opened   []*Object // the objects and lists in it that the handler has read
+	isStrict bool
+	inline   [12]string // the first array of asked
 }
 
 // Parse reads a body, which must be a JSON object.
@@ -28,9 +29,18 @@ func Parse(d Dialect, body []byte, options Options) *Object {
 
 func newObject(d Dialect, options Options, of *Field, members []Member) *Object {
 	o := &Object{dialect: d, options: options, of: of, members: members}
-	if options&TrackUnread != 0 && len(members) > 0 {
-		o.read = map[string]*Object{}
+	o.asked = o.inline[:0]
+	return o
+}
+
+// open returns the object for the value of f. It replaces an earlier reading of that value.
+func (f Field) open(options Options, members []Member) *Object {
+	p := f.parent
+	o := newObject(p.dialect, p.options|options, new(f), members)
+	if !f.isItem {
+		p.opened = slices.DeleteFunc(p.opened, func(earlier *Object) bool { return earlier.of.name == f.name })
 	}
+	p.opened = append(p.opened, o)
 	return o
 }
 
@@ -38,28 +48,26 @@ func newObject(d Dialect, options Options, of *Field, members []Member) *Object 
 // other than null counts. If the dialect accepts a repeated name, its last value counts.
 func (o *Object) Field(names ...string) Field {
 	f := Field{parent: o, name: names[0]}
+	o.asked = append(o.asked, names[0])
 	for _, name := range names {
+		found := Field{parent: o, name: name}
 		if o.options&AnyCase != 0 {
-			o.findAnyCase(name, &f)
+			o.findAnyCase(name, &found)
 		} else {
-			o.find(name, &f)
+			o.find(name, &found)
 		}
-		if o.read != nil && o.read[f.name] == nil {
-			o.read[f.name] = nil
-		}
-		if f.Given() {
-			break
+		if !f.Given() && found.Present() {
+			f = found
 		}
 	}
 	return f
 }
 
-// find sets the name and the value of f, if the object has a member with that name.
+// find sets the value of f, if the object has a member with that name.
 func (o *Object) find(name string, f *Field) {
-	for _, m := range slices.Backward(o.members) {
-		if string(m.Name) == name {
-			f.name, f.Raw = name, m.Value
-			return
+	for i := range o.members {
+		if m := &o.members[i]; string(m.Name) == name {
+			f.Raw, m.isRead = m.Value, true
 		}
 	}
 }
@@ -70,11 +78,12 @@ var withoutDelimiters = strings.NewReplacer("_", "", "-", "")
 func (o *Object) findAnyCase(name string, f *Field) {
 	name = withoutDelimiters.Replace(name)
 	found := false
-	for _, m := range o.members {
+	for i := range o.members {
+		m := &o.members[i]
 		if !strings.EqualFold(withoutDelimiters.Replace(string(m.Name)), name) {
 			continue
 		}
-		f.name, f.Raw = string(m.Name), m.Value
+		f.name, f.Raw, m.isRead = string(m.Name), m.Value, true
 		if found {
 			f.Fail(repeatedRule)
 			return
@@ -102,7 +111,7 @@ func (o *Object) Has(names ...string) bool { return o.Field(names...).Present() 
 
 // All returns the names and fields in the order of the request. They all count as read.
 func (o *Object) All() iter.Seq2[string, Field] {
-	o.read = nil
+	o.AcceptIf(func([]byte) bool { return true })
 	return func(yield func(string, Field) bool) {
 		for _, m := range o.members {
 			if name := string(m.Name); !yield(name, Field{Raw: m.Value, parent: o, name: name}) {
@@ -110,26 +119,6 @@ func (o *Object) All() iter.Seq2[string, Field] {
 			}
 		}
 	}
-}
-
-// Unread returns the names of the fields that have not been asked for, in the order of the request. It
-// includes the fields of nested objects that were opened, as in "oauth.scope", except for objects in
-// lists. It needs the option TrackUnread.
-func (o *Object) Unread() (names []string) {
-	if o.read == nil {
-		return nil
-	}
-	for _, m := range o.members {
-		switch inner, isRead := o.read[string(m.Name)]; {
-		case !isRead:
-			names = append(names, string(m.Name))
-		case inner != nil:
-			for _, name := range inner.Unread() {
-				names = append(names, string(m.Name)+"."+name)
-			}
-		}
-	}
-	return names
 }
 
 // Patch sets *field to value if the object has any of the names.

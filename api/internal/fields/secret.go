@@ -26,17 +26,19 @@ type SecretBody struct {
 // ParseSecretBody reads a body, which must be a JSON object.
 func ParseSecretBody(raw []byte) *SecretBody {
 	b := &SecretBody{}
-	b.Object = Parse(&b.rules, raw, AnyCase|TrackUnread)
+	b.Object = Parse(&b.rules, raw, AnyCase)
+	b.Strict()
 	return b
 }
 
-// Err returns the first error. It ignores unread fields.
+// Err returns the first error. It ignores unknown fields.
 func (b *SecretBody) Err() error { return b.rules.err }
 
-// Finish returns the first error, or else an error for an unread field.
+// Finish returns the first error, or else an error for an unknown field.
 func (b *SecretBody) Finish() error {
-	if unread := b.Unread(); len(unread) > 0 {
-		b.rules.refuse(unread[0], "is not a known field: correct or remove it")
+	for f := range b.Unknown() {
+		f.Fail("is not a known field: " + f.Advice())
+		break
 	}
 	return b.Err()
 }
@@ -64,7 +66,7 @@ func (r *secretRules) Members(f Field) (members []Member) {
 	object := jsondec.NewReader(f.Raw)
 	_ = object.Members(func(name jsontext.Value) error { // the whole body is valid
 		value, err := object.Value()
-		members = append(members, Member{jsondec.Unquote(name), value})
+		members = append(members, Member{Name: jsondec.Unquote(name), Value: value})
 		return err
 	})
 	return members

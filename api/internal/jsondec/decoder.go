@@ -11,8 +11,8 @@ import (
 	"github.com/harepost/harepost/api/internal/problem"
 )
 
-// A Decoder is a Reader with the rules of /v1: a repeated name or a value of the wrong type is a
-// 400, null means absent, and an unknown field is a warning. Its results alias the body or its
+// A Decoder is a Reader with the rules of /v1: a repeated name, an unknown field or a value of the wrong
+// type is a 400, and null means absent. Its results alias the body or its
 // scratch buffer, and are valid until the next Reset.
 type Decoder struct {
 	Reader
@@ -173,11 +173,14 @@ func (d *Decoder) Refuse(field, allowed string) error {
 	return problem.Invalid(field, KindName(v), allowed)
 }
 
-// SkipUnknown skips the value of an unknown member and warns of it.
-func (d *Decoder) SkipUnknown(name []byte) error {
-	d.UnknownField("", name)
-	_, err := d.Value()
-	return err
+// SkipUnknown reads the value of an unknown member, and refuses it unless it asks for nothing. prefix is
+// the path of its object, such as "delivery.", and known has the paths of the whole body's fields.
+func (d *Decoder) SkipUnknown(prefix string, name []byte, known []string) error {
+	value, err := d.Value()
+	if err != nil || AsksNothing(name, value) {
+		return err
+	}
+	return UnknownField(prefix+string(name), known)
 }
 
 // ReadString reads a string; false means null.

@@ -11,7 +11,7 @@ import (
 )
 
 // Warnings collects the warnings of a successful response. Their number is limited, because a
-// request may have a hundred thousand unknown fields.
+// request may have thousands of headers that are not forwarded.
 type Warnings struct {
 	List    []string
 	Limit   int // maximum length of List
@@ -30,11 +30,6 @@ func (w *Warnings) Warn(text string) {
 		return
 	}
 	w.List = append(w.List, text)
-}
-
-// UnknownField warns about an ignored field. prefix is the path of its object, such as "delivery.".
-func (w *Warnings) UnknownField(prefix string, name []byte) {
-	w.Warn("unknown field " + problem.Quote(append([]byte(prefix), name...)) + " ignored")
 }
 
 // UnknownParameter warns about an ignored query parameter.

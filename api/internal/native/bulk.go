@@ -6,6 +6,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"github.com/harepost/harepost/api/internal/fields"
+	"github.com/harepost/harepost/api/internal/jsondec"
 	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine"
@@ -13,8 +14,8 @@ import (
 
 // A bulkRequest is a request to replay, cancel, change or purge deliveries by filter.
 //
-// A typo must not widen the filter, so parsing is stricter than elsewhere. An unknown, null, empty
-// or repeated field is a 400 instead of a warning, and matching everything must be explicit.
+// A typo must not widen the filter, so parsing is stricter than elsewhere. A null, empty or
+// repeated field is a 400, and matching everything must be explicit.
 type bulkRequest struct {
 	kind    engine.JobKind
 	filter  filter
@@ -77,32 +78,27 @@ func (k *bulkRequest) status(value string) (engine.Status, error) {
 
 // read reads a bulk operation's body.
 func (k *bulkRequest) read(in *fields.Body) error {
-	allowed := "filter, dry_run and rate_per_second"
+	in.Strict()
 	if k.kind == engine.JobChange {
-		allowed = "filter, change, dry_run and rate_per_second"
 		k.change = refuseNull(in.Field("change"), "an object").RawObject()
 	}
 	k.readFilter(in)
 	checkDryRunFields(in)
 	k.rate = in.Field("rate_per_second").Int(1, MaxRatePerSecond)
-	if unknown := in.Unread(); len(unknown) > 0 {
-		in.Check(unknownField(unknown[0], allowed))
+	_, err := in.Finish()
+	if err == nil && !in.Has("filter") {
+		return problem.Missing("filter", anyFilter)
 	}
-	if !in.Has("filter") {
-		in.Check(problem.Missing("filter", anyFilter))
-	}
-	return in.Err()
+	return err
 }
 
 // checkDryRunFields validates the fields that web.Call.AsksDryRun reads, and reports whether there are any.
 func checkDryRunFields(in *fields.Body) (found bool) {
-	for _, name := range in.Unread() {
-		if web.IsDryRunName([]byte(name)) && in.Err() == nil {
-			refuseNull(in.Field(name), "true or false").Bool()
-			found = true
-		}
+	names := in.Names(jsondec.IsDryRunName)
+	for _, name := range append(names, "dry_run") {
+		refuseNull(in.Field(name), "true or false").Bool()
 	}
-	return found
+	return len(names) > 0
 }
 
 const anyFilter = "an object; {} matches everything"
@@ -140,8 +136,9 @@ func (k *bulkRequest) setRate(n int64) error {
 // of a DELETE.
 func (k *bulkRequest) parseQuery(c *web.Call) error {
 	in := c.OptionalBody()
-	isOnlyDryRun := checkDryRunFields(in) && len(in.Unread()) == 0 && in.Err() == nil
-	if len(c.HTTP.PostBody()) > 0 && !isOnlyDryRun {
+	in.Strict()
+	hasDryRun := checkDryRunFields(in)
+	if _, err := in.Finish(); len(c.HTTP.PostBody()) > 0 && (!hasDryRun || err != nil) {
 		return &problem.Problem{
 			Status:  fasthttp.StatusBadRequest,
 			Message: "request has a body",
@@ -175,7 +172,7 @@ func (k *bulkRequest) setParameter(name, value string) (err error) {
 	switch {
 	case name == "all":
 		k.allDead, err = parseBool(name, value)
-	case web.IsDryRunName([]byte(name)):
+	case jsondec.IsDryRunName([]byte(name)):
 		if value != "no" && value != "off" {
 			_, err = parseBool(name, value)
 		}

@@ -2,7 +2,6 @@ package native
 
 import (
 	"regexp"
-	"slices"
 	"strings"
 	"time"
 
@@ -31,9 +30,7 @@ type keyRequest struct {
 	warnings      *jsondec.Warnings
 }
 
-// parseKeyRequest reads a body, which may be absent. A typo must not make a key stronger, so a
-// request that tries to restrict its key gets a 400 for an unknown field instead of a warning. So does
-// a restriction in the query.
+// parseKeyRequest reads a body, which may be absent. A typo must not make a key stronger.
 func parseKeyRequest(c *web.Call, scopes []account.Scope) (k keyRequest, err error) {
 	for name := range c.HTTP.QueryArgs().All() {
 		if restrictionField.Match(name) {
@@ -55,10 +52,8 @@ func parseKeyRequest(c *web.Call, scopes []account.Scope) (k keyRequest, err err
 		k.ExpiresAt, err = parseExpiry(text)
 		in.Check(err)
 	}
-	unknown := in.Unread()
-	restricts := in.Has("scope", "payloads", "expires_at") || slices.ContainsFunc(unknown, restrictionField.MatchString)
-	if restricts && len(unknown) > 0 {
-		in.Check(unknownField(unknown[len(unknown)-1], "name, scope, payloads and expires_at"))
+	if len(in.Names(restrictionField.Match)) > 0 {
+		in.Strict()
 	}
 	k.warnings, err = in.Finish()
 	return k, err

@@ -28,15 +28,6 @@ func readSoleText(c *web.Call, name string) (string, *jsondec.Warnings, error) {
 	return text, w, err
 }
 
-// unknownField returns the error of a route on which a warning would come too late.
-func unknownField(name, allowed string) error {
-	return &problem.Problem{
-		Status:  fasthttp.StatusBadRequest,
-		Message: "unknown field " + problem.Quote([]byte(name)),
-		Detail:  "the allowed fields are " + allowed,
-	}
-}
-
 // warnOfParameters returns a warning for each query parameter other than the known ones.
 func (h *Handlers) warnOfParameters(c *web.Call, known ...string) *jsondec.Warnings {
 	w := &jsondec.Warnings{Limit: h.MaxWarnings}

@@ -19,14 +19,14 @@ func (h *Handlers) routes() []web.Route {
 
 func (h *Handlers) sendRoutes() []web.Route {
 	return []web.Route{
-		{Method: "POST", Path: sendPath, Access: Account, Scope: web.Send, Handle: h.send, Doc: web.Doc{
+		{Method: "POST", Path: sendPath, Access: Account, Scope: web.Send, Handle: h.send, Flags: web.ParsedOnce, Doc: web.Doc{
 			ID: "send", Tag: "Deliveries", Summary: "Queue a request for delivery",
 			Description: "Responds as soon as the send is on disk, without waiting for an attempt. A send that is repeated with its idempotency key within " +
 				"24 h is not queued again.",
 			Params: []string{"IdempotencyHeader"}, In: "Send", Out: web.Out(202, "Receipt", "Accepted: the send is durable. It is not delivered yet."),
 			Responses: []string{"Forbidden", "RateLimited", "StorageFull"},
 		}},
-		{Method: "POST", Path: batchPath, Access: Account, Scope: web.Send, Handle: h.sendBatch, Flags: web.Bulk, Around: web.ReserveForwardedBatch, Doc: web.Doc{
+		{Method: "POST", Path: batchPath, Access: Account, Scope: web.Send, Handle: h.sendBatch, Around: web.ReserveForwardedBatch, Doc: web.Doc{
 			ID: "sendBatch", Tag: "Deliveries", Summary: "Queue many requests for delivery",
 			Description: "Accepts up to 10,000 sends and 16 MiB, as a JSON array or as one send per line. A refused send does not affect the others. All " +
 				"accepted sends are durable before the response. If the server is overloaded and accepts none, the response is 503 and you can " +
@@ -324,7 +324,7 @@ func (h *Handlers) queueRoutes() []web.Route {
 			Description: "A lower parallelism takes effect as the active deliveries finish.",
 			In:          "QueueChange", Out: web.Out(200, "Queue", "The queue"),
 		}},
-		{Method: "DELETE", Path: "/v1/queues/{name}", Access: Account, Scope: web.Full, Handle: h.deleteQueue, Flags: web.Bulk, Doc: web.Doc{
+		{Method: "DELETE", Path: "/v1/queues/{name}", Access: Account, Scope: web.Full, Handle: h.deleteQueue, Doc: web.Doc{
 			ID: "deleteQueue", Tag: "Queues", Summary: "Delete a queue",
 			Description: "With cancel, a job cancels the pending deliveries first, and continues if the call is interrupted. Finished deliveries are kept. " +
 				"A later send or replay creates the queue again, with the default settings.",
@@ -489,7 +489,7 @@ func (h *Handlers) accountRoutes() []web.Route {
 			Description: "Omitted fields are unchanged. A suspension takes effect with the next request.",
 			In:          "AccountChange", Out: web.Out(200, "Account", "The updated account"),
 		}},
-		{Method: "DELETE", Path: "/v1/accounts/{id}", Access: Admin, Scope: web.Full, Handle: h.DeleteAccount, Flags: web.Bulk, Doc: web.Doc{
+		{Method: "DELETE", Path: "/v1/accounts/{id}", Access: Admin, Scope: web.Full, Handle: h.DeleteAccount, Doc: web.Doc{
 			ID: "deleteAccount", Tag: "Accounts", Summary: "Delete an account with its data",
 			Description: "Also deletes the account's keys, domains and deliveries. This cannot be undone.",
 			Out:         web.Out(204, "", "The account's keys stop working immediately. Its data is deleted in the background."),
@@ -510,12 +510,12 @@ func (h *Handlers) sourceRoutes() []web.Route {
 				"is down returns 503.",
 			Params: []string{"Limit", "RefusedCursor"}, Out: web.Out(200, "RefusedPage", "A page of refused requests"),
 		}},
-		{Method: "DELETE", Path: "/v1/sources/{name}/refused", Access: Admin, Scope: web.Full, Handle: h.changeRefused(audit.SourcePurged, (*source.Source).Purge), Flags: web.Bulk, Doc: web.Doc{
+		{Method: "DELETE", Path: "/v1/sources/{name}/refused", Access: Admin, Scope: web.Full, Handle: h.changeRefused(audit.SourcePurged, (*source.Source).Purge), Doc: web.Doc{
 			ID: "purgeRefused", Tag: "Sources", Summary: "Delete all refused requests",
 			Description: "They cannot be restored.",
 			Out:         web.Out(200, "RefusedCount", "The number of deleted requests"),
 		}},
-		{Method: "POST", Path: "/v1/sources/{name}/refused/retry", Access: Admin, Scope: web.Full, Handle: h.changeRefused(audit.SourceRetried, (*source.Source).Retry), Flags: web.Bulk, Doc: web.Doc{
+		{Method: "POST", Path: "/v1/sources/{name}/refused/retry", Access: Admin, Scope: web.Full, Handle: h.changeRefused(audit.SourceRetried, (*source.Source).Retry), Doc: web.Doc{
 			ID: "retryRefused", Tag: "Sources", Summary: "Offer all refused requests again",
 			Description: "A request whose cause is not fixed is refused again.",
 			Out:         web.Out(200, "RefusedCount", "The number of offered requests"),

@@ -129,7 +129,7 @@ func (a *API) readItem(c *web.Call, index int, raw []byte) (*engine.Send, error)
 				return err
 			})
 		default:
-			err = d.SkipUnknown(member)
+			err = d.SkipUnknown("", member, []string{"destination", "headers", "body", "queue"})
 		}
 		return err
 	})

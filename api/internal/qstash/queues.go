@@ -7,7 +7,6 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"github.com/harepost/harepost/api/internal/jsonenc"
-	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/api/internal/sendreq"
 	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine"
@@ -27,10 +26,8 @@ func (a *API) enqueue(c *web.Call) error {
 func (a *API) upsertQueue(c *web.Call) error {
 	in := c.Body()
 	change, name := sendreq.ReadQueueChange(in), sendreq.ReadQueueName(in, "queueName")
-	if unknown := in.Unread(); len(unknown) > 0 { // /v2 has no warnings
-		in.Check(problem.Refused("queue", "unknown field "+problem.Quote([]byte(unknown[0]))+"; there are queueName, parallelism and paused"))
-	}
-	if err := in.Err(); err != nil {
+	in.Strict()
+	if _, err := in.Finish(); err != nil {
 		return err
 	}
 	change.KeyID = c.Maker()

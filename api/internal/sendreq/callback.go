@@ -32,11 +32,10 @@ func (r *Request) readCallback(field string) (*engine.Callback, error) {
 		case "callback", "failure_callback":
 			err = problem.Refused(r.path(string(name)), "a callback cannot have a callback")
 		default:
-			r.UnknownField(r.prefix, name)
-			_, err = r.Value()
+			err = r.SkipUnknown(r.prefix, name, r.known)
 		}
 		return err
-	}, nil)
+	})
 	switch {
 	case err != nil:
 		return nil, err

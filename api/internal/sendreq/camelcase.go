@@ -1,8 +1,10 @@
 package sendreq
 
 import (
+	"bytes"
 	"errors"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/harepost/harepost/api/internal/jsondec"
@@ -15,8 +17,7 @@ type spelling struct {
 	camel string
 }
 
-// The fields of each object of a send that have a name in camel case. They are read in this order, so
-// a field follows those that decide whether it is valid.
+// The fields of each object of a send that have a name in camel case.
 var (
 	sendSpellings = spell("body_encoding", "retry_delay", "idempotency_key", "ordering_key", "on_failure",
 		"failure_callback", "delay_ms", "not_before", "expires_at", "flow_key")
@@ -36,10 +37,8 @@ func spell(snakeNames ...string) (spellings []spelling) {
 
 // readFields reads an object, or with an empty field the whole body. It calls read with the name of
 // each member, in snake case if spellings has it.
-//
-// Members in camel case are read last, and never fail the request, because earlier releases accept
-// any value for them. If check is not nil, it validates one of them against the other fields.
-func (r *Request) readFields(field string, spellings []spelling, read, check func(name []byte) error) (err error) {
+// Members in camel case are read last, so that the usual body is read once.
+func (r *Request) readFields(field string, spellings []spelling, read func(name []byte) error) (err error) {
 	object, hasCamelCase := r.Reader, false
 	member := func(name []byte) error {
 		for i := range spellings {
@@ -59,73 +58,50 @@ func (r *Request) readFields(field string, spellings []spelling, read, check fun
 	if err != nil || !hasCamelCase {
 		return err
 	}
-	end := r.Reader
-	defer func() { r.Reader = end }()
-	r.Reader = object
+	end, wasCamelCase := r.Reader, r.isCamelCase
+	defer func() { r.Reader, r.isCamelCase = end, wasCamelCase }()
+	r.Reader, r.isCamelCase = object, true
 	given, err := r.findValues(field, spellings)
-	if err != nil {
-		return err
-	}
-	for _, s := range spellings {
-		value, hasCamel := given[s.camel]
-		if _, hasSnake := given[string(s.snake)]; hasCamel && hasSnake {
-			r.warnIgnored(field, s, string(s.snake)+" is given too")
-		} else if hasCamel {
-			r.Reader = value
-			if err := r.tryField(s.snake, read, check); err != nil {
-				r.warnIgnored(field, s, briefReason(err))
-			}
+	for i := 0; i < len(spellings) && err == nil; i++ {
+		s := spellings[i]
+		camel, snake := given[s.camel], given[string(s.snake)]
+		switch {
+		case camel == nil, bytes.Equal(camel, snake):
+		case snake != nil:
+			err = problem.Refused(strings.TrimPrefix(field+"."+s.camel, "."), string(s.snake)+" has another value; give one of them")
+		default:
+			r.Reader, r.respelled = jsondec.NewReader(camel), append(r.respelled, s)
+			err = read(s.snake)
 		}
 	}
-	return nil
+	return err
 }
 
-// findValues reads an object again. It returns a reader at each value that has a name of spellings
-// and is not null.
-func (r *Request) findValues(field string, spellings []spelling) (map[string]jsondec.Reader, error) {
-	values := map[string]jsondec.Reader{}
+// findValues reads an object again. It returns the values that have a name of spellings and are not null.
+func (r *Request) findValues(field string, spellings []spelling) (map[string][]byte, error) {
+	values := map[string][]byte{}
 	err := r.ReadObject(field, func(name []byte) error {
+		value, err := r.Value()
 		for _, s := range spellings {
-			if (string(name) == s.camel || string(name) == string(s.snake)) && r.Peek() != 'n' {
-				values[alias(name)] = r.Reader
+			if (string(name) == s.camel || string(name) == string(s.snake)) && value.Kind() != 'n' {
+				values[alias(name)] = value
 			}
 		}
-		_, err := r.Value()
 		return err
 	})
 	return values, err
 }
 
-// tryField reads and checks one value. After an error, the send and its warnings are as before.
-func (r *Request) tryField(name []byte, read, check func(name []byte) error) error {
-	fields, warnings := r.sendFields, r.Warnings
-	r.isCamelCase = true
-	err := read(name)
-	r.isCamelCase = fields.isCamelCase
-	if err == nil {
-		fieldsRead, warningsRead := r.sendFields, r.Warnings
-		if check != nil {
-			err = check(name)
-		}
-		if err == nil {
-			fields, warnings = fieldsRead, warningsRead // without the effects of check, which finish repeats
-		}
-	}
-	r.sendFields, r.Warnings = fields, warnings
-	return err
-}
-
-func (r *Request) warnIgnored(object string, s spelling, reason string) {
-	r.Warn(`field "` + strings.TrimPrefix(object+"."+s.camel, ".") + `" ignored: ` + reason)
-}
-
-// briefReason returns the part of an error that says what is wrong with a field.
-func briefReason(err error) string {
-	text := err.Error()
+// nameAsSpelled adds the request's own name of a field to an error that names it in snake case.
+func (r *Request) nameAsSpelled(err error) error {
 	if p, ok := errors.AsType[*problem.Problem](err); ok {
-		if text = p.Message; !strings.Contains(text, ": ") {
-			text = p.Detail
+		for _, s := range slices.Backward(r.respelled) {
+			if strings.Contains(p.Message, string(s.snake)) {
+				named := *p
+				named.Detail = strings.TrimPrefix(p.Detail+"; the request calls it "+s.camel, "; ")
+				return &named
+			}
 		}
 	}
-	return problem.Clip([]byte(text))
+	return err
 }

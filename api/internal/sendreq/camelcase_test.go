@@ -29,49 +29,64 @@ func TestCamelCaseIsReadLikeSnakeCase(t *testing.T) {
 	must.Equal(t, "the warnings", strings.Join(got.Warnings.List, "; "), "")
 }
 
-func TestUnusableCamelCaseOnlyWarns(t *testing.T) {
-	f := func(members, sameAs, warning string) {
-		t.Helper()
-		got := mustDecode(t, with(members))
-		checkSameSend(t, members, got, mustDecode(t, with(sameAs)))
-		if w := got.Warnings.List; len(w) != min(1, len(warning)) || !strings.HasPrefix(strings.Join(w, ""), warning) {
-			t.Errorf("%s: the warnings are %q, want %q", members, w, warning)
-		}
+func TestUnusableCamelCaseIsRefused(t *testing.T) {
+	for members, field := range map[string]string{
+		`"delayMs":9,"delay_ms":5`:                         "delayMs",
+		`"delay_ms":5,"delayMs":9`:                         "delayMs",
+		`"delayMs":"1h","flowKey":"f"`:                     "delayMs",
+		`"idempotencyKey":" k"`:                            "idempotencyKey",
+		`"retryDelay":"1 +"`:                               "retryDelay",
+		`"orderingKey":"o","queue":"q"`:                    "ordering_key",
+		`"onFailure":"skip"`:                               "onFailure",
+		`"expiresAt":"2020-01-01T00:00:00Z"`:               "expiresAt",
+		`"notBefore":"2040-01-01T00:00:00Z"`:               "notBefore",
+		`"bodyEncoding":"base64","body":"private!"`:        "body_encoding",
+		`"delivery":{"retryOn":[409,200],"maxAttempts":2}`: "retryOn",
+		`"failureCallback":{"target":"ftp://a"}`:           "failureCallback",
+		`"maxAttempts":2`:                                  `did you mean "delivery.max_attempts"`,
+		`"delayMs":5,"delay_ms":"soon"`:                    "delay_ms",
+		`"delayMs":[`:                                      "malformed JSON",
+	} {
+		mustRefuse(t, with(members), field)
 	}
-	f(`"delayMs":9,"delay_ms":5`, `"delay_ms":5`, `field "delayMs" ignored: delay_ms is given too`)
-	f(`"delay_ms":5,"delayMs":9`, `"delay_ms":5`, `field "delayMs" ignored: delay_ms is given too`)
-	f(`"delay_ms":null,"delayMs":9`, `"delay_ms":9`, "")
-	f(`"delay_ms":5,"delayMs":null`, `"delay_ms":5`, "")
-	f(`"delayMs":"soon","flowKey":"f"`, `"flow_key":"f"`, `field "delayMs" ignored: delay_ms is a string; it must be a whole number`)
-	f(`"idempotencyKey":" k"`, "", `field "idempotencyKey" ignored: invalid idempotency_key: it must have`)
-	f(`"idempotencyKey":""`, "", "idempotency_key is empty")
-	f(`"retryDelay":"1 +"`, "", `field "retryDelay" ignored`)
-	f(`"orderingKey":"o","queue":"q"`, `"queue":"q"`, `field "orderingKey" ignored`)
-	f(`"onFailure":"skip"`, "", `field "onFailure" ignored`)
-	f(`"expiresAt":"2020-01-01T00:00:00Z"`, "", `field "expiresAt" ignored`)
-	f(`"notBefore":"2040-01-01T00:00:00Z"`, "", `field "notBefore" ignored`)
-	f(`"bodyEncoding":"base64","body":"private!"`, `"body":"private!"`, `field "bodyEncoding" ignored: invalid body: it is not a string of valid base64`)
-	f(`"delivery":{"retryOn":[409,200],"maxAttempts":2}`, `"delivery":{"max_attempts":2}`, `field "delivery.retryOn" ignored`)
-	f(`"failureCallback":{"x":1,"target":"ftp://a"}`, "", `field "failureCallback" ignored`)
-	f(`"failure_callback":{"target":"https://example.com","eachAttempt":true}`, `"failure_callback":{"target":"https://example.com"}`, `field "failure_callback.eachAttempt" ignored`)
-	f(`"maxAttempts":2`, "", `unknown field "maxAttempts" ignored`)
-	mustRefuse(t, with(`"delayMs":5,"delay_ms":"soon"`), "delay_ms")
-	mustRefuse(t, with(`"delayMs":[`), "malformed JSON")
-}
-
-func TestCamelCaseKeyYieldsToTheHeader(t *testing.T) {
-	r, err := decodeSend(t, newParser(), with(`"idempotencyKey":"a"`), "b")
-	if err != nil || r.Send.IdempotencyKey != "b" || len(r.Warnings.List) != 1 {
-		t.Errorf("key %q, warnings %q, %v", r.Send.IdempotencyKey, r.Warnings.List, err)
+	for members, sameAs := range map[string]string{
+		`"delay_ms":null,"delayMs":9`: `"delay_ms":9`, `"delay_ms":5,"delayMs":null`: `"delay_ms":5`, `"delay_ms":5,"delayMs":5`: `"delay_ms":5`,
+		`"expiresAt":"0001-01-01T00:00:00"`: "",
+	} {
+		checkSameSend(t, members, mustDecode(t, with(members)), mustDecode(t, with(sameAs)))
 	}
-}
+	_, err := decodeSend(t, newParser(), with(`"idempotencyKey":"a"`), "b")
+	checkRefusal(t, "another key in the header", err, []string{"idempotencyKey", "differ"})
 
-func TestScheduleWarnsOfCamelCaseThatItCannotHave(t *testing.T) {
-	r := newParser().Acquire(0, []byte(with(`"idempotencyKey":"k","notBefore":"2026-06-11T00:00:00Z","expiresAt":"2026-06-12T00:00:00Z","delayMs":5`)))
+	r := newParser().Acquire(0, []byte(with(`"notBefore":"2026-06-11T00:00:00Z"`)))
 	defer r.Release()
-	delay, err := r.DecodeScheduled(testNow)
-	if err != nil || delay.Milliseconds() != 5 || r.Send.IdempotencyKey != "" || !r.Send.ExpiresAt.IsZero() || len(r.Warnings.List) != 3 {
-		t.Errorf("delay %v, send %+v, warnings %q, %v", delay, r.Send, r.Warnings.List, err)
+	_, err = r.DecodeScheduled(testNow)
+	checkRefusal(t, "a schedule", err, []string{"notBefore"})
+}
+
+func TestUnknownFieldIsRefusedWithTheNearestKnown(t *testing.T) {
+	for members, nearest := range map[string]string{
+		`"delay":5`: "delay_ms", `"send_at":"2026-06-11T00:00:00Z"`: "not_before", `"signed":true`: "sign", `"Target":"x"`: "target",
+		`"max_attempts":2`: "delivery.max_attempts", `"delivry":{}`: "delivery", `"delivery":{"timeout":3}`: "delivery.timeout_ms",
+		`"delivery":{"delay_ms":3}`: "delay_ms", `"quota":{"limt":1}`: "quota.limit", `"payload":1,"body":""`: "body", `"data":1,"method":"GET"`: "body",
+		`"callback":{"url":"https://example.com"}`: "callback.target",
+	} {
+		mustRefuse(t, with(members), "unknown field", `"`+nearest+`"`, "metadata is for your own data")
+	}
+	mustRefuse(t, with(`"dry_run":true`), "has no dry run")
+	for _, members := range []string{`"x":null`, `"payload":null`, `"delivery":{"x":null}`, `"dry_run":false`, `"metadata":{"x":1},"body":{"x":1}`} {
+		must.Equal(t, members, len(mustDecode(t, with(members)).Warnings.List), 0)
+	}
+}
+
+// The advice must not name a field that would be refused in turn.
+func TestEveryAdvisedFieldIsKnown(t *testing.T) {
+	for _, path := range sendPaths {
+		steps := strings.Split(path, ".")
+		members := `"` + strings.Join(steps, `":{"`) + `":true` + strings.Repeat("}", len(steps)-1)
+		if _, err := decodeSend(t, newParser(), "{"+members+"}", ""); strings.Contains(err.Error(), "unknown field") {
+			t.Errorf("%s: %v", path, err)
+		}
 	}
 }
 
@@ -79,14 +94,6 @@ func TestPayloadWithoutBodyIsRefused(t *testing.T) {
 	mustRefuse(t, with(`"payload":{"a":1}`), "body is missing", `"payload"`)
 	mustRefuse(t, with(`"data":"x","method":"PUT"`), "body is missing", `"data"`)
 	mustRefuse(t, with(`"json":[],"body":null,"method":"PATCH"`), "body is missing", `"json"`)
-	for _, members := range []string{
-		`"payload":1,"body":""`, `"payload":null`, `"data":1,"method":"GET"`, `"json":1,"method":"DELETE"`,
-		`"callback":{"target":"https://example.com","data":1}`,
-	} {
-		if w := mustDecode(t, with(members)).Warnings.List; len(w) != 1 || !strings.HasPrefix(w[0], "unknown field") {
-			t.Errorf("%s: the warnings are %q", members, w)
-		}
-	}
 }
 
 func TestComputedValuesAreReadInEitherSpelling(t *testing.T) {
@@ -117,15 +124,15 @@ func TestComputedValuesAreReadInEitherSpelling(t *testing.T) {
 	}
 	both(`"idempotency_key":12345678901234567890123,"ordering_key":-7,"flow_key":4711.0`, `"idempotency_key":"12345678901234567890123","ordering_key":"-7","flow_key":"4711"`, "")
 
-	// Only camel case would be dropped.
+	// Only in camel case.
 	check(`"notBefore":"2026-06-11T00:00:00.0000000"`, `"not_before":"2026-06-11T00:00:00Z"`, "read as UTC")
 	check(`"expiresAt":"2026-06-11 00:00:00"`, `"expires_at":"2026-06-11T00:00:00Z"`, "read as UTC")
 	check(`"delayMs":"5000"`, `"delay_ms":5000`, "")
 	mustRefuse(t, with(`"not_before":"2026-06-11T00:00:00"`), "not_before")
 	mustRefuse(t, with(`"delivery":{"maxAttempts":2},"delay_ms":"5000"`), "delay_ms")
 
-	for _, unusable := range []string{`"idempotency_key":0`, `"ordering_key":0`, `"flow_key":1.5`, `"idempotency_key":1e21`, `"not_before":0`, `"expires_at":"0001-01-01T00:00:00"`} {
-		check(spell(unusable)[0].camel, "", "ignored")
+	for _, unusable := range []string{`"idempotency_key":0`, `"ordering_key":0`, `"flow_key":1.5`, `"idempotency_key":1e21`, `"not_before":0`} {
+		mustRefuse(t, with(spell(unusable)[0].camel), strings.Split(unusable, `"`)[1])
 		mustRefuse(t, with(unusable), strings.Split(unusable, `"`)[1])
 	}
 }

@@ -13,8 +13,8 @@ import (
 	"github.com/harepost/harepost/internal/pasted"
 )
 
-// This file reads delays, times and keys as programs compute them. An unusable value in camel case is
-// dropped instead of refused, so there every value with a clear meaning is read.
+// This file reads delays, times and keys as programs compute them. Camel case is what a serializer
+// writes by default, so there a quoted number and a time without a zone are read too.
 
 var (
 	quotedNumber = regexp.MustCompile(`^"-?\d+(\.\d+)?"$`)
@@ -57,8 +57,10 @@ func (r *Request) readDate(field string) (time.Time, error) {
 	}
 	t, err := jsondec.ParseTime(field, alias(v))
 	if err != nil && r.isCamelCase {
-		if inUTC, err := pasted.Time(alias(v), time.UTC); err == nil && inUTC.Year() > 1 { // the year 1 is an unset value
-			r.Warn(field + " has no time zone, and is read as UTC: add Z or an offset")
+		if inUTC, err := pasted.Time(alias(v), time.UTC); err == nil {
+			if !inUTC.IsZero() { // which is how .NET writes an unset time
+				r.Warn(field + " has no time zone, and is read as UTC: add Z or an offset")
+			}
 			return inUTC, nil
 		}
 	}

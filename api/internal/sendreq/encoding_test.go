@@ -23,9 +23,9 @@ func TestDecoderAcceptsHalfSurrogatePair(t *testing.T) {
 	body(`"cut \ud83d"`, "cut \ufffd")
 	body(`"\ud83d\ude00\ud83d"`, "😀\ufffd")
 
-	r := mustDecode(t, with(`"metadata":{"a":"\ud83d"},"labels":["cut \ud83d"],"ignored":"\ude00","delivery":{"max_attempts":3},"headers":{"X-A":"1"}`))
+	r := mustDecode(t, with(`"metadata":{"a":"\ud83d"},"labels":["cut \ud83d"],"delivery":{"max_attempts":3},"headers":{"X-A":"1"}`))
 	if got := string(r.Send.Metadata); got != `{"a":"\ud83d"}` || r.Send.Labels[0] != "cut \ufffd" || len(r.Send.Labels) != 1 ||
-		r.Send.Policy.MaxAttempts != 3 || len(r.Send.Headers) != 1 || len(r.List) != 1 {
+		r.Send.Policy.MaxAttempts != 3 || len(r.Send.Headers) != 1 || len(r.List) != 0 {
 		t.Errorf("metadata %s, send %+v, warnings %q", got, r.Send, r.List)
 	}
 	// Keys that differ only in the truncated character must not collide.

@@ -61,6 +61,7 @@ func (r *Request) checkFlow() error {
 func (p *Parser) ReadLimits(body []byte) (engine.DestinationChange, jsondec.Warnings, error) {
 	r := p.Acquire(0, body)
 	defer r.Release()
+	r.known = limitPaths
 	var change engine.DestinationChange
 	err := r.ReadBody(func(name []byte) (err error) {
 		switch string(name) {
@@ -76,7 +77,7 @@ func (p *Parser) ReadLimits(body []byte) (engine.DestinationChange, jsondec.Warn
 		case "reset_quota":
 			change.ResetQuota, _, err = r.ReadBool("reset_quota")
 		default:
-			err = r.SkipUnknown(name)
+			err = r.SkipUnknown("", name, r.known)
 		}
 		return err
 	})
@@ -130,11 +131,11 @@ func (r *Request) readQuota() (engine.Quota, error) {
 			return read("quota.period_seconds", &seconds, int64(engine.MaxQuotaPeriod/time.Second))
 		case "used", "period_started_at", "period_ends_at": // a client writes back what it has read
 		default:
-			r.UnknownField("quota.", name)
+			return r.SkipUnknown("quota.", name, r.known)
 		}
 		_, err := r.Value()
 		return err
-	}, nil)
+	})
 	if err == nil && !isNull && (limit == 0 || seconds == 0) {
 		err = problem.Refused("quota", `it needs both limit and period_seconds, as in {"limit":1000,"period_seconds":86400}`)
 	}

@@ -85,32 +85,17 @@ func TestSendIdempotencyKeyHeader(t *testing.T) {
 	checkRefusal(t, "header that is not UTF-8", err, []string{"idempotency_key"})
 }
 
-// Unknown fields cause warnings, whose number and length are limited.
-func TestSendWarnings(t *testing.T) {
-	f := func(members string, want ...string) {
-		t.Helper()
-		r := mustDecode(t, with(members))
-		if got := strings.Join(r.Warnings.List, "|"); got != strings.Join(want, "|") {
-			t.Errorf("%s: warnings %s", members, got)
-		}
-	}
-	f(``)
-	f(`"delivry":{"max_attempts":3}`, `unknown field "delivry" ignored`)
-	f(`"delivery":{"timeout":3}`, `unknown field "delivery.timeout" ignored`)
-	f(`"Target":"x"`, `unknown field "Target" ignored`)
-	f(`"headers":{"Host":"x"},"x":[{}]`, `header "Host" is not forwarded`, `unknown field "x" ignored`)
-	f(`"metadata":{"anything":1},"body":{"anything":1}`)
-
+func TestWarningsAreLimitedInNumberAndLength(t *testing.T) {
 	var many strings.Builder
-	for i := range 1000 {
-		fmt.Fprintf(&many, `,"f%d":1`, i)
+	for i := range 30 {
+		fmt.Fprintf(&many, `,"Proxy-%d":"1"`, i)
 	}
-	r := mustDecode(t, with(`"`+strings.Repeat("n", 5000)+`":1`+many.String()))
-	if len(r.Warnings.List) != 16 || r.Warnings.Dropped != 985 {
+	r := mustDecode(t, with(`"headers":{"Proxy-`+strings.Repeat("n", 5000)+`":"1"`+many.String()+"}"))
+	if len(r.Warnings.List) != 16 || r.Warnings.Dropped != 15 {
 		t.Fatalf("%d warnings, %d more", len(r.Warnings.List), r.Warnings.Dropped)
 	}
 	response := AppendReceipt(nil, r.Send.IdempotencyKey, engine.Receipt{CreatedAt: testNow}, &r.Warnings)
-	if len(response) > 2000 || !strings.Contains(string(response), `"and 985 more"`) {
+	if len(response) > 2000 || !strings.Contains(string(response), `"and 15 more"`) {
 		t.Errorf("the response is %d bytes: %s", len(response), response)
 	}
 }
@@ -128,7 +113,7 @@ func TestReceipt(t *testing.T) {
 	f(``, false, ``)
 	f(`"idempotency_key":"a\"b"`, false, `,"idempotency_key":"a\"b"`)
 	f(`"idempotency_key":"k"`, true, `,"idempotency_key":"k","duplicate":true`)
-	f(`"x":1`, false, `,"warnings":["unknown field \"x\" ignored"]`)
+	f(`"headers":{"Host":"x"}`, false, `,"warnings":["header \"Host\" is not forwarded"]`)
 }
 
 func TestJSONThatTheReceiverMayIgnoreGetsAWarning(t *testing.T) {

@@ -44,7 +44,7 @@ var requestPool = sync.Pool{New: func() any { return new(Request) }}
 // Acquire returns a pooled Request for decoding body. The caller must Release it.
 func (p *Parser) Acquire(account engine.AccountID, body []byte) *Request {
 	r := requestPool.Get().(*Request)
-	r.parser, r.account, r.Warnings.Limit = p, account, p.Warnings
+	r.parser, r.account, r.Warnings.Limit, r.known = p, account, p.Warnings, sendPaths
 	r.Decoder.Reset(body)
 	return r
 }

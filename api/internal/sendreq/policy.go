@@ -47,7 +47,7 @@ func (r *Request) accountPolicy() *engine.Policy {
 func (p *Parser) ReadPolicy(body []byte, own *engine.Policy) (engine.Policy, jsondec.Warnings, error) {
 	r := p.Acquire(0, body)
 	defer r.Release()
-	r.Send.Policy, r.onlyPolicy = PolicyOrDefault(own), true
+	r.Send.Policy, r.onlyPolicy, r.known = PolicyOrDefault(own), true, policyNames
 	err := r.ReadBody(func(name []byte) error {
 		if string(name) == "source" { // a client writes back what it has read
 			_, err := r.Value()
@@ -92,8 +92,7 @@ func (r *Request) readPolicyField(name []byte) (err error) {
 	case "retry_on":
 		err = r.readRetryOn(p)
 	default:
-		r.UnknownField(r.path("delivery."), name)
-		_, err = r.Value()
+		err = r.SkipUnknown(r.path("delivery."), name, r.known)
 	}
 	return err
 }

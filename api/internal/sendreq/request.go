@@ -24,6 +24,9 @@ type Request struct {
 	parser  *Parser
 	account engine.AccountID // the sender
 	sendFields
+
+	known     []string   // the paths of the body's fields, for the advice about an unknown one
+	respelled []spelling // the fields that were given in camel case
 }
 
 // sendFields are the decoded fields of one request.
@@ -57,7 +60,7 @@ type sendFields struct {
 	prefix      string // of the fields' names, inside a callback
 	onlyPolicy  bool   // the body is a policy, not a send
 
-	isCamelCase      bool // the current field, or its object, is dropped if it is unusable
+	isCamelCase      bool // the current field, or its object, is spelled so
 	refusesPastDelay bool // a negative delay is a mistake, and not a due time that has just passed
 }
 
@@ -67,7 +70,7 @@ func (r *Request) Release() {
 	headers, labels := r.Send.Headers, r.Send.Labels
 	clear(headers)
 	clear(labels)
-	r.sendFields = sendFields{}
+	r.sendFields, r.respelled = sendFields{}, nil
 	r.Send.Headers, r.Send.Labels = headers[:0], labels[:0]
 	requestPool.Put(r)
 }
@@ -76,11 +79,11 @@ func (r *Request) Release() {
 // HTTP header Idempotency-Key, nil when there was none.
 func (r *Request) Decode(header []byte, now time.Time) error {
 	r.setDefaults()
-	check := func(name []byte) error { return r.checkField(name, header, now) }
-	if err := r.readFields("", sendSpellings, r.readField, check); err != nil {
-		return err
+	err := r.readFields("", sendSpellings, r.readField)
+	if err == nil {
+		err = r.finish(header, now)
 	}
-	return r.finish(header, now)
+	return r.nameAsSpelled(err)
 }
 
 func (r *Request) setDefaults() {
@@ -103,11 +106,11 @@ func (r *Request) readField(name []byte) (err error) {
 		if r.Peek() != 'n' {
 			r.misnamedBody = cmp.Or(r.misnamedBody, alias(name))
 		}
-		err = r.SkipUnknown(name)
+		_, err = r.Value()
 	case "body_encoding":
 		err = r.readBodyEncoding()
 	case "delivery":
-		err = r.readFields(r.path("delivery"), policySpellings, r.readPolicyField, nil)
+		err = r.readFields(r.path("delivery"), policySpellings, r.readPolicyField)
 	case "retry_delay":
 		err = r.readRetryDelay()
 	case "idempotency_key":
@@ -150,7 +153,7 @@ func (r *Request) readField(name []byte) (err error) {
 	case "parallelism":
 		r.Send.Flow.Parallelism, r.hasParallelism, err = r.readParallelism()
 	default:
-		err = r.SkipUnknown(name)
+		err = r.SkipUnknown("", name, r.known)
 	}
 	return err
 }
@@ -278,23 +281,6 @@ func explained(p *problem.Problem, err error) *problem.Problem {
 	return p
 }
 
-// checkField runs the checks of finish that concern one field of the send.
-func (r *Request) checkField(name, header []byte, now time.Time) (err error) {
-	switch string(name) {
-	case "body_encoding":
-		if r.finishBody() != nil { // its error quotes the body, and a warning may be logged
-			err = problem.Refused("body", "it is not a string of valid base64")
-		}
-	case "idempotency_key":
-		err = r.setIdempotencyKey(header)
-	case "ordering_key", "on_failure":
-		err = r.checkOrdering()
-	case "delay_ms", "not_before", "expires_at":
-		err = r.setSchedule(now)
-	}
-	return cmp.Or(err, r.checkScheduled())
-}
-
 // finish checks the fields that depend on each other.
 func (r *Request) finish(header []byte, now time.Time) error {
 	if !r.hasTarget {
@@ -303,7 +289,11 @@ func (r *Request) finish(header []byte, now time.Time) error {
 	if err := r.SetTarget("target", alias(r.target)); err != nil {
 		return err
 	}
-	if r.misnamedBody != "" && !r.hasBody && r.Send.Method != "GET" && r.Send.Method != "DELETE" {
+	switch {
+	case r.misnamedBody == "":
+	case r.hasBody || r.Send.Method == "GET" || r.Send.Method == "DELETE":
+		return jsondec.UnknownField(r.misnamedBody, r.known)
+	default:
 		return problem.Missing("body", `given in place of "`+r.misnamedBody+`", which is never sent; for an empty request, set body to ""`)
 	}
 	if err := r.finishBody(); err != nil {

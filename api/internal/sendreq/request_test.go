@@ -331,7 +331,7 @@ func TestSendMalformed(t *testing.T) {
 	f(`{"target":"https://example.com/","\u0074arget":"https://evil.example/"}`, "malformed JSON", "duplicate")
 	f(with(`"delivery":{"max_attempts":1,"max_attempts":2}`), "duplicate", "max_attempts")
 	f(with(`"headers":{"X-A":"1","X-A":"2"}`), "duplicate", "X-A")
-	f(with(`"unknown":1,"unknown":2`), "duplicate", "unknown")
+	f(with(`"unknown":null,"unknown":null`), "duplicate", "unknown")
 	// Not UTF-8.
 	f(with(`"body":"`+"\xff"+`"`), "malformed JSON", "UTF-8")
 	f(with(`"`+"\xc3\x28"+`":1`), "malformed JSON", "UTF-8")
@@ -343,7 +343,7 @@ func TestSendMalformed(t *testing.T) {
 // own fields are still detected after them.
 func TestInnerDuplicates(t *testing.T) {
 	parser := newParser()
-	r := parser.Acquire(0, []byte(with(`"body": {"a":1,  "a":{"b":1,"b":2}},"metadata":{"a":1,"a":2},"x":{"y":1,"y":1}`)))
+	r := parser.Acquire(0, []byte(with(`"body": {"a":1,  "a":{"b":1,"b":2}},"metadata":{"a":1,"a":2}`)))
 	if err := r.Decode(nil, testNow); err != nil {
 		t.Fatal(err)
 	}
@@ -356,14 +356,14 @@ func TestInnerDuplicates(t *testing.T) {
 	r.Release()
 	many := ""
 	for i := range 50 {
-		many += fmt.Sprintf(`"u%d":1,`, i)
+		many += fmt.Sprintf(`"u%d":null,`, i)
 	}
 	for _, body := range []string{
 		with(`"body":{"a":1,"a":2},"body":{}`),
 		with(`"metadata":{"a":1,"a":2},"delivery":{"jitter":"full","jitter":"full"}`),
-		with(many + `"u7":1`), with(many + `"v":1,"v":1`), with(`"headers":{` + many + `"u49":"x"}`),
+		with(many + `"u7":1`), with(many + `"v":null,"v":1`), with(`"headers":{` + many + `"u49":"x"}`),
 	} {
-		r := parser.Acquire(0, []byte(strings.ReplaceAll(body, `":1,"u`, `":null,"u`)))
+		r := parser.Acquire(0, []byte(body))
 		if err := r.Decode(nil, testNow); err == nil || !strings.Contains(err.Error(), "duplicate member") {
 			t.Errorf("%s: %v", body, err)
 		}
@@ -456,7 +456,7 @@ func TestSendSchedule(t *testing.T) {
 func TestSendRequestReuse(t *testing.T) {
 	parser := newParser()
 	r := parser.Acquire(0, []byte(with(`"method":"PUT","headers":{"X-Secret":"1","Host":"x"},"body":{"secret":1},"labels":["l"],
-		"delivery":{"max_attempts":9},"idempotency_key":"k","sign":true,"metadata":{},"delay_ms":5,"expires_at":"2030-01-01T00:00:00Z","x":"\u0041"`)))
+		"delivery":{"max_attempts":9},"idempotency_key":"k","sign":true,"metadata":{},"delay_ms":5,"expires_at":"2030-01-01T00:00:00Z","flow_key":"\u0041"`)))
 	if err := r.Decode(nil, testNow); err != nil {
 		t.Fatal(err)
 	}

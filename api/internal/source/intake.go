@@ -5,10 +5,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
+	"github.com/go-json-experiment/json"
 	"github.com/valyala/fasthttp"
 
 	"github.com/harepost/harepost/api/internal/jsondec"
@@ -171,13 +171,11 @@ func (in *intake) decode(it *item, r *engine.InletRequest, now time.Time, v *ver
 	parsed := in.sends.Acquire(in.call.Account, it.request)
 	defer parsed.Release()
 	if err := parsed.Decode(nil, now); err != nil {
-		if slices.ContainsFunc(parsed.Warnings.List, func(w string) bool { return strings.Contains(w, `"eventType"`) }) {
-			return &problem.Problem{Status: fasthttp.StatusBadRequest, Message: "app is missing", Detail: "a message needs the id or uid of its application"}
+		var message struct {
+			EventType *string `json:"eventType"`
 		}
-		if p, ok := errors.AsType[*problem.Problem](err); ok && len(parsed.Warnings.List) > 0 { // such as url for target
-			explained := *p
-			explained.Detail += "; " + parsed.Warnings.List[0]
-			return &explained
+		if json.Unmarshal(it.request, &message) == nil && message.EventType != nil {
+			return &problem.Problem{Status: fasthttp.StatusBadRequest, Message: "app is missing", Detail: "a message needs the id or uid of its application"}
 		}
 		return err
 	}

@@ -285,6 +285,5 @@ func callHandler(c *rest.Call, h rest.Handler) error {
 		}
 		c.Warn("the application has moved to another server, so this affects only the deliveries that are left here")
 	}
-	defer c.WarnOfDryRun()
 	return h(c)
 }

@@ -42,7 +42,7 @@ func (t *Tokens) portalRoutes() []rest.Route {
 			Params:      []string{"IdempotencyKey"}, OptionalIn: "PortalAccessIn", Out: web.Out(200, "PortalAccess", "The token"),
 			Responses: []string{"StorageFull"},
 		}},
-		{Method: "POST", Path: "/auth/app/{app}/expire-all", Access: rest.Organization, Scope: web.Full, Handler: expireAll, Flags: rest.OwnLookup | web.Bulk, Doc: web.Doc{
+		{Method: "POST", Path: "/auth/app/{app}/expire-all", Access: rest.Organization, Scope: web.Full, Handler: expireAll, Flags: rest.OwnLookup, Doc: web.Doc{
 			ID: "revokeAppTokens", Tag: "Tokens", Summary: "Revoke an application's tokens",
 			Description: "Revokes all of them immediately.",
 			Params:      []string{"IdempotencyKey"}, OptionalIn: "Ignored", Responses: []string{"Done"},

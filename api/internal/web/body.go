@@ -16,12 +16,11 @@ func (c *Call) OptionalBody() *fields.Body {
 	return c.Body()
 }
 
-// RefuseFields returns an error if the optional body has a field. It is for a route on which a
-// warning would come too late.
+// RefuseFields returns an error if the optional body has a field.
 func (c *Call) RefuseFields(reason string) error {
 	in := c.OptionalBody()
-	if unread := in.Unread(); len(unread) > 0 {
-		return problem.Refused("field "+problem.Quote([]byte(unread[0])), reason)
+	for name := range in.All() {
+		return problem.Refused("field "+problem.Quote([]byte(name)), reason)
 	}
 	return in.Err()
 }

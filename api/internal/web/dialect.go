@@ -101,8 +101,8 @@ const (
 	SentOnce
 	// DryRun marks a route whose handler changes nothing if Call.AsksDryRun is true.
 	DryRun
-	// Bulk marks a route that deletes or sends many things, and has no dry run. It refuses a request for one.
-	Bulk
+	// ParsedOnce marks a hot route whose body only its handler reads. A dry run there is an unknown field.
+	ParsedOnce
 	// DialectFlag is the first flag that a dialect may define for itself.
 	DialectFlag
 )

@@ -1,36 +1,17 @@
 package web
 
 import (
-	"bytes"
-	"slices"
-	"strings"
-	"unicode"
-
 	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/harepost/harepost/api/internal/jsondec"
-	"github.com/harepost/harepost/api/internal/problem"
 )
 
-var errNoDryRun = problem.Refused("dry_run", "this route has no dry run, so nothing was done; leave it out to carry out the request")
-
-// DryRunIgnored is the warning of a route that changes one thing.
-const DryRunIgnored = "dry_run is ignored, because this route has no dry run"
-
-// LacksDryRun reports whether a call does its work although the request may ask for a dry run.
-func (c *Call) LacksDryRun() bool {
-	return !c.Reads && c.Route.Flags&(DryRun|ForeignQuery|ForeignBody) == 0
-}
-
-// CheckDryRun refuses a dry run at a route that would do the real work in bulk, and warns at a route that
-// changes one thing. It reads only the query of the latter, because sends are among them.
+// CheckDryRun refuses a dry run at a route that would do the real work.
 func (c *Call) CheckDryRun() error {
-	switch {
-	case !c.LacksDryRun():
-	case c.Route.Flags&Bulk != 0 && c.AsksDryRun():
-		return errNoDryRun
-	case c.queryAsksDryRun():
-		c.Warn(DryRunIgnored)
+	switch flags := c.Route.Flags; {
+	case c.Reads || flags&(DryRun|ForeignQuery|ForeignBody) != 0:
+	case c.queryAsksDryRun(), flags&ParsedOnce == 0 && c.AsksDryRun():
+		return jsondec.ErrNoDryRun
 	}
 	return nil
 }
@@ -42,7 +23,7 @@ func (c *Call) AsksDryRun() bool {
 	if body := jsondec.NewReader(jsondec.TrimMark(c.HTTP.PostBody())); body.Peek() == '{' {
 		_ = body.Members(func(name jsontext.Value) error { // the handler reports a malformed body
 			value, err := body.Value()
-			asks = asks || IsDryRun(jsondec.Unquote(name), value)
+			asks = asks || jsondec.IsDryRun(jsondec.Unquote(name), value)
 			return err
 		})
 	}
@@ -54,29 +35,9 @@ func (c *Call) queryAsksDryRun() bool {
 		return false
 	}
 	for name, value := range c.HTTP.QueryArgs().All() {
-		if IsDryRun(name, value) {
+		if jsondec.IsDryRun(name, value) {
 			return true
 		}
 	}
 	return false
-}
-
-// IsDryRun reports whether a parameter, or a field with its JSON value, asks for a dry run.
-func IsDryRun(name, value []byte) bool {
-	return IsDryRunName(name) && !slices.Contains([]string{"false", "0", "null", "no", "off"}, strings.ToLower(string(bytes.Trim(value, `"`))))
-}
-
-// IsDryRunName reports whether a name is dry_run, whatever its case, hyphens and underscores.
-func IsDryRunName(name []byte) bool {
-	rest := "dryrun"
-	for _, c := range name {
-		switch {
-		case c == '-' || c == '_':
-		case rest != "" && unicode.ToLower(rune(c)) == rune(rest[0]):
-			rest = rest[1:]
-		default:
-			return false
-		}
-	}
-	return rest == ""
 }

@@ -55,7 +55,7 @@ func Routes() []rest.Route {
 				"the URL, here or with PUT.",
 			In: "EndpointPatch", Out: web.Out(200, "Endpoint", "The endpoint"), Responses: []string{"Conflict", "StorageFull"},
 		}},
-		{Method: "DELETE", Path: one, Access: rest.ManageEndpoint, Scope: web.Full, Handler: remove, Flags: web.Bulk | rest.ActsOnEndpoint, Doc: web.Doc{
+		{Method: "DELETE", Path: one, Access: rest.ManageEndpoint, Scope: web.Full, Handler: remove, Flags: rest.ActsOnEndpoint, Doc: web.Doc{
 			ID: "deleteEndpoint", Tag: "Endpoints", Summary: "Delete an endpoint",
 			Description: "Its waiting messages are not sent.",
 			Responses:   []string{"Done"},
@@ -121,7 +121,7 @@ func Routes() []rest.Route {
 			In: "EndpointUpdate", Out: web.Out(200, "Endpoint", "The endpoint").Or(201, "Endpoint", "The endpoint"),
 			Responses: []string{"Conflict", "StorageFull"},
 		}},
-		{Method: "DELETE", Path: oneOperational, Access: rest.Organization, Scope: web.Full, Handler: operational(remove), Flags: web.Bulk, Doc: web.Doc{
+		{Method: "DELETE", Path: oneOperational, Access: rest.Organization, Scope: web.Full, Handler: operational(remove), Doc: web.Doc{
 			ID: "deleteOperationalEndpoint", Tag: "Operational webhooks", Summary: "Delete an operational endpoint",
 			Description: "Its waiting messages are not sent.",
 			Responses:   []string{"Done"},

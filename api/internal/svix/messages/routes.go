@@ -15,7 +15,7 @@ func Routes() []rest.Route {
 		endpoint = app + "/endpoint/{endpoint}"
 	)
 	return append(pollRoutes(), []rest.Route{
-		{Method: "POST", Path: app + "/msg", Access: rest.Organization, Scope: web.Send, Handler: create, Flags: rest.OwnLookup | rest.OwnIdempotency, Doc: web.Doc{
+		{Method: "POST", Path: app + "/msg", Access: rest.Organization, Scope: web.Send, Handler: create, Flags: rest.OwnLookup | rest.OwnIdempotency | web.ParsedOnce, Doc: web.Doc{
 			ID: "createMessage", Tag: "Messages", Summary: "Create a message",
 			Description: "When the response arrives, the message is stored with a delivery for each matching endpoint. It counts as one send against the " +
 				"account's rate limit.",

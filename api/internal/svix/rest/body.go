@@ -3,7 +3,6 @@ package rest
 import (
 	"bytes"
 	"fmt"
-	"slices"
 	"strconv"
 
 	"github.com/go-json-experiment/json/jsontext"
@@ -11,7 +10,6 @@ import (
 	"github.com/harepost/harepost/api/internal/fields"
 	"github.com/harepost/harepost/api/internal/jsondec"
 	"github.com/harepost/harepost/api/internal/problem"
-	"github.com/harepost/harepost/api/internal/web"
 )
 
 // maxMembers bounds the memory for one parsed object or list. Payloads are not parsed this way.
@@ -54,21 +52,9 @@ func (b bodyRules) Members(f fields.Field) []fields.Member {
 	case len(members) > maxMembers:
 		b.call.failure = Invalid("must have at most "+strconv.Itoa(maxMembers)+" fields", locationOf(f)...)
 	default:
-		if !b.call.hasParsedBody { // the first object is the body itself
-			b.call.hasParsedBody = true
-			b.call.bodyAsksDryRun = slices.ContainsFunc(members, func(m fields.Member) bool { return web.IsDryRun(m.Name, m.Value) })
-		}
 		return members
 	}
 	return nil
-}
-
-// WarnOfDryRun follows a handler, and warns if it has ignored a dry run in the body. It reads the body
-// only if the handler has not, so a message is parsed once.
-func (c *Call) WarnOfDryRun() {
-	if c.LacksDryRun() && (c.bodyAsksDryRun || !c.hasParsedBody && c.AsksDryRun()) {
-		c.Warn(web.DryRunIgnored)
-	}
 }
 
 // describeSyntax explains why raw is not a JSON object.

@@ -39,8 +39,6 @@ type Call struct {
 	// Backward means that the client continues the list with prevIterator; see WritePage.
 	Backward bool
 
-	hasParsedBody, bodyAsksDryRun bool
-
 	emptyPage  bool   // the request has limit=0
 	failure    *Error // takes precedence over violations
 	violations []Violation

@@ -36,7 +36,7 @@ func Routes() []rest.Route {
 			Params: []string{"DryRun", "DryRunIterator", "IdempotencyKey"}, In: "BulkReplay",
 			Out: web.Out(200, "DryRun", "The count of a dry run").Or(202, "Task", "The task"), Responses: []string{"StorageFull"},
 		}},
-		{Method: "POST", Path: "/app/{app}/msg/expunge-all-contents", Access: rest.Organization, Scope: web.Full, Handler: expungeAll, Flags: web.Bulk, Doc: web.Doc{
+		{Method: "POST", Path: "/app/{app}/msg/expunge-all-contents", Access: rest.Organization, Scope: web.Full, Handler: expungeAll, Doc: web.Doc{
 			ID: "expungeAllMessages", Tag: "Tasks", Summary: "Expunge all messages",
 			Description: "Erases the payloads and responses of the messages accepted so far, and cancels their pending deliveries. Only a key with the " +
 				"scope full can cancel the task, and an application's token does not see it.",
