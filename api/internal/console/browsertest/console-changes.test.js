@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import {
-  button, createAccount, field, follow, link, moreFilters, openConsole, replyByPath, rows, see,
+  button, createAccount, field, follow, link, openConsole, replyByPath, rows, see,
 } from "./harness/console.js";
 import { checkPage, checkView, screenshot, startReceiver, startServer, until } from "./harness/index.js";
 
@@ -116,26 +116,4 @@ test("a destination's quota is set, shown with its use, and reset", async (t) =>
   await button(page, "Reset quota flow:sms").click();
   await button(page, "Reset").click();
   await until("the delivery", async () => (await account.api("GET", `/v1/deliveries/${id}`)).status === "delivered");
-});
-
-test("the pages say what a leader of release 0.2.0 cannot do", async (t) => {
-  const account = await createAccount(server);
-  const id = await account.send("queued", old.url, LATER);
-  const page = await openConsole(t, server, account.key, `/deliveries/${id}`);
-  await page.route(/\/v1\/(schedule|queues|deliveries\/.*\/run)/, (route) => route.fulfill({ status: 404, json: { error: "not found" } }));
-  await page.route(/\/v1\/session/, (route) => route.fulfill({ json: { role: "account" } }));
-  await page.route(/\/v1\/deliveries\?queue=/, (route) => route.fulfill({ json: { data: [], warnings: ['unknown parameter "queue"'] } }));
-  const seeRefusal = (feature) => see(page, `older release, which cannot ${feature}`);
-  await button(page, "Run now").click();
-  await seeRefusal("change deliveries");
-  await follow(link(page, "Queues"));
-  await seeRefusal("serve queues");
-  await follow(link(page, "Schedules"));
-  await seeRefusal("serve schedules");
-  await screenshot(page, "old-leader");
-  await follow(link(page, "Deliveries"));
-  await moreFilters(page);
-  await field(page, "Queue").fill("imports");
-  await button(page, "Apply").click();
-  await seeRefusal("filter by queue");
 });

@@ -130,7 +130,7 @@ test("the overview shows a busy day, a full disk and a lagging node", async (t) 
   stats.cluster = { ...cluster, nodes: [node(1), node(2), node(3, behind)] };
 
   const page = await openConsole(t, server, server.adminToken, "/accounts");
-  await page.route("**/v1/stats", (route) => route.fulfill({ json: stats }));
+  await page.route("**/v1/stats?period=day", (route) => route.fulfill({ json: stats }));
   await follow(link(page, "Overview"));
   assert.equal(await link(page, "Last 24 hours").getAttribute("aria-current"), "true");
   const [first, , third] = await rows(page, "Nodes").allTextContents();

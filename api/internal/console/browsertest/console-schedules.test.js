@@ -124,10 +124,10 @@ test("an edit keeps hidden values and the fields without a control", async (t) =
   const json = await server.api("GET", "/v1/schedules/sync?include=payload");
   json.runs = { made: 2, skipped: 3, missed: 41 };
   json.recent_runs.push(
-    { planned_at: "2026-03-03T19:00:00Z", outcome: "skipped", count: 3 },
-    { planned_at: "2026-03-02T19:00:00Z", outcome: "missed", count: 1, reason: "the account has too many queues" },
+    { planned_at: "2026-03-03T19:00:00Z", planned_local: "2026-03-03T19:00:00Z", outcome: "skipped", count: 3 },
+    { planned_at: "2026-03-02T19:00:00Z", planned_local: "2026-03-02T19:00:00Z", outcome: "missed", count: 1, reason: "the account has too many queues" },
     { planned_at: "2026-01-20T19:00:00Z", planned_local: "2026-01-21T05:00:00+10:00", outcome: "missed", count: 40 },
-    { planned_at: "2026-01-19T19:00:00Z", outcome: "made", count: 1, queue_id: "hr_removed" });
+    { planned_at: "2026-01-19T19:00:00Z", planned_local: "2026-01-19T19:00:00Z", outcome: "made", count: 1, queue_id: "hr_removed" });
   await page.route(/\/v1\/schedules\/sync(\?|$)/, (route) => route.fulfill({ json }));
   await page.clock.runFor(2000);
   for (const text of ["Skipped 3 times", "was still pending", "Because the account has too many queues", "Missed 40 times",

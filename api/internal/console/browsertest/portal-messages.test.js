@@ -68,26 +68,3 @@ test("a message with many attempts opens at the linked one, and loads the others
   await press(other, "Show more attempts");
   await other.getByRole("listitem").nth(1).waitFor();
 });
-
-test("the views work with a leader that ignores the parameters for health and status", async (t) => {
-  const { open, addEndpoint, send } = await newCustomer(server);
-  const endpoint = await addEndpoint();
-  await send();
-  const page = await open(t, "/event-types");
-  await page.route("**/api/v1/**", (route) => {
-    const url = new URL(route.request().url());
-    if (url.pathname.endsWith("/background-task")) return route.fulfill({ status: 404 });
-    for (const name of ["with_health", "with_status", "with_skipped", "payload"]) url.searchParams.delete(name);
-    return route.continue({ url: url.href });
-  });
-  await follow(page, "Endpoints");
-  await see(rows(page, "Endpoints"), "Enabled");
-  await follow(page, endpoint.url);
-  await follow(page, "order.paid");
-  await see(page, "HTTP 200");
-  await follow(page, "Messages");
-  await see(rows(page, "Messages"), "Unknown");
-  await field(page, "Payload contains").fill("nowhere");
-  await press(page, "Apply");
-  await see(page, "need an upgrade");
-});

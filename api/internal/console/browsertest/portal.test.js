@@ -26,7 +26,7 @@ test("a customer adds an endpoint, tests it and rotates its secret", async (t) =
   const url = `${receiver.url}/hooks`;
   await checkView(page, "portal-endpoints-empty");
   await follow(page, "Add endpoint");
-  await field(page, "Endpoint URL").fill(`<${url}#top>\u200b`); // as pasted from a chat
+  await field(page, "Endpoint URL").fill(`${url}#top\u200b`); // as pasted from a chat
   await field(page, "order.shipped").check();
   await field(page, "Search event types").fill("paid");
   assert(await field(page, "order.shipped").isHidden());

@@ -12,7 +12,7 @@ import { badge, button, empty, pageHeader, toast } from "../shared/widgets.js";
 import { pager } from "./listing.js";
 import { nextStep } from "./next-step.js";
 import { toastSaved } from "./send-fields.js";
-import { href, loadAccounts, may, serverAPI, unknownToLeader } from "./session.js";
+import { href, loadAccounts, may, serverAPI } from "./session.js";
 import { keysCard, operatorTokens, showNewKey } from "./settings/keys.js";
 
 const accountPath = (account) => path`/accounts/${account.account_id}`;
@@ -21,7 +21,7 @@ const accountPath = (account) => path`/accounts/${account.account_id}`;
 export async function accountsView({ query }) {
   const [page, tokens] = await Promise.all([
     serverAPI.get("/accounts", { cursor: query.cursor, limit: 100 }),
-    may("full") && keysCard(operatorTokens).catch(unknownToLeader),
+    may("full") && keysCard(operatorTokens),
   ]);
   return [
     pageHeader("Accounts", {

@@ -8,7 +8,6 @@ import { live } from "../shared/live.js";
 import { button, card, empty, facts, notice, pageHeader, toast } from "../shared/widgets.js";
 import { describeFilter, readFilter } from "./filters.js";
 import { jobLoader, jobsCard } from "./jobs.js";
-import { requireNewLeader } from "./old-leader.js";
 import { headersField, readHeaders, refuseHiddenHeaders } from "./send-fields.js";
 import { api, href, may, session } from "./session.js";
 
@@ -99,7 +98,6 @@ export async function bulkChangeView({ query, signal }) {
   if (!canChangeInBulk(query)) {
     return [header, empty("These deliveries cannot be changed", "That needs pending deliveries or dead letters, and the scope support or full.")];
   }
-  await requireNewLeader("change deliveries");
   const shown = /** @type {Record<string, string>} */ (readFilter(query));
   const { status = "" } = shown;
   const onlyDead = ["dead", "dead_letter", "rejected"].includes(status);

@@ -7,7 +7,6 @@ import { h } from "../shared/dom.js";
 import { input, select } from "../shared/form.js";
 import { timeField } from "../shared/range.js";
 import { button, toast } from "../shared/widgets.js";
-import { explainOldLeader } from "./old-leader.js";
 import { headersField, readHeaders, refuseHiddenHeaders, refuseHiddenURL, toastSaved } from "./send-fields.js";
 import { api, may, session } from "./session.js";
 import { waitingReason } from "./words.js";
@@ -28,14 +27,12 @@ import { waitingReason } from "./words.js";
  * @property {string} [message_id]
  */
 
-const oldLeader = explainOldLeader("change deliveries");
-
 /** @type {(delivery: Pending, fields: object) => Promise<{warnings?: string[]}>} */
-const save = ({ queue_id: id }, fields) => api.patch(path`/deliveries/${id}`, fields).catch(oldLeader);
+const save = ({ queue_id: id }, fields) => api.patch(path`/deliveries/${id}`, fields);
 
 /** @param {Pending} delivery */
 async function runNow({ queue_id: id, status }) {
-  const due = await api.post(path`/deliveries/${id}/run`, { keep_retries: status === "retrying" }).catch(oldLeader);
+  const due = await api.post(path`/deliveries/${id}/run`, { keep_retries: status === "retrying" });
   const isHeld = ["paused", "queue", "order", "rate", "suspended", "copy"].includes(due.waiting_for);
   toast(isHeld ? `The delivery is due, but still waits. ${waitingReason(due)}` : "The delivery is due now.");
 }

@@ -6,7 +6,6 @@ import { h } from "../shared/dom.js";
 import { input } from "../shared/form.js";
 import { number } from "../shared/format.js";
 import { button, toast } from "../shared/widgets.js";
-import { requireNewLeader } from "./old-leader.js";
 import { describeQuota, quotaFields, readQuota, resetDialog } from "./quota.js";
 import { apiOf, may } from "./session.js";
 
@@ -66,7 +65,6 @@ function limitDialog(destination, save) {
       .filter(([name, value]) => value !== (destination[name] ?? null));
     const quota = readQuota(values);
     if (["limit", "period_seconds"].some((name) => quota?.[name] !== destination.quota?.[name])) {
-      await requireNewLeader("set a quota"); // it would ignore the field
       changes.push(["quota", quota]);
     }
     if (changes.length > 0) await save(Object.fromEntries(changes));

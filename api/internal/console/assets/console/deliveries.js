@@ -12,7 +12,6 @@ import { filterForm, readFilter } from "./filters.js";
 import { liveList, pager, shorten } from "./listing.js";
 import { accountColumn, customerLink, endpointLink, hrefIn, messageLink } from "./names.js";
 import { nextStep } from "./next-step.js";
-import { checkKeyFilter, requireNewLeader } from "./old-leader.js";
 import { openItem, sidePanel } from "./panel.js";
 import { href, listAPI } from "./session.js";
 import { statusBadge } from "./words.js";
@@ -72,11 +71,6 @@ async function search(filter, cursor) {
   const rows = [];
   for (let requests = 1; ; requests++) {
     const page = await listAPI.get("/deliveries", { ...filter, cursor, limit: pageSize - rows.length });
-    // An older leader warns of these filters, and ignores them.
-    if (page.warnings && (filter.queue || filter.schedule_id || filter.callback_of)) {
-      await requireNewLeader("filter by queue, schedule or callback");
-    }
-    checkKeyFilter(filter, page);
     rows.push(...page.data);
     cursor = page.next_cursor;
     if (!cursor || rows.length === pageSize || requests === maxRequestsPerPage) {

@@ -6,7 +6,7 @@ import { form, input, select, submitButton } from "../shared/form.js";
 import { rangeField, readRange, timeField } from "../shared/range.js";
 import { navigate } from "../shared/router.js";
 import { time } from "../shared/time.js";
-import { api, href, session, unknownToLeader } from "./session.js";
+import { api, href, session } from "./session.js";
 import { statuses } from "./words.js";
 
 const labels = {
@@ -82,9 +82,9 @@ function field(name, query) {
 
 /** Returns the uid or id for the name of a customer. Other text is left for the server to judge. */
 async function findCustomer(text) {
-  const found = await api.get("/search", { q: text, kind: "application", limit: 5 }).catch(unknownToLeader);
-  const exact = found?.data.filter((hit) => hit.exact) ?? [];
-  const hits = (exact.length > 0 ? exact : found?.data ?? []).map((hit) => hit.application);
+  const found = await api.get("/search", { q: text, kind: "application", limit: 5 });
+  const exact = found.data.filter((hit) => hit.exact);
+  const hits = (exact.length > 0 ? exact : found.data).map((hit) => hit.application);
   if (hits.length === 0 || hits.some(({ id, uid }) => text === id || text === uid)) return text;
   if (hits.length === 1) return (session.account && hits[0].uid) || hits[0].id;
   const names = hits.map(({ id, uid, name }) => `${name} (${uid ?? id})`).join(", ");

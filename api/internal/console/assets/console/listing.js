@@ -3,7 +3,6 @@
 import { h } from "../shared/dom.js";
 import { live } from "../shared/live.js";
 import { notice } from "../shared/widgets.js";
-import { OldLeaderError } from "./old-leader.js";
 import { href } from "./session.js";
 
 /** Like live, but a refused filter only replaces the list, so that the user can correct it. */
@@ -11,7 +10,6 @@ export async function liveList(options) {
   try {
     return await live(options);
   } catch (error) {
-    if (error instanceof OldLeaderError) return { element: notice("warn", error.message) };
     if (error.status !== 400 && error.status !== 404) throw error;
     return { element: notice("bad", error.message) };
   }

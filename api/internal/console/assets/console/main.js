@@ -17,7 +17,6 @@ import { eventTypeRoutes } from "./event-types/event-types.js";
 import { failuresView } from "./failures.js";
 import { inboxRoutes } from "./inboxes/inbox.js";
 import { renderNavigation } from "./navigation.js";
-import { needsNewLeader } from "./old-leader.js";
 import { overviewView } from "./overview.js";
 import { queuesView } from "./queues.js";
 import { showCopyBanner } from "./restore.js";
@@ -46,21 +45,21 @@ function routes() {
   return {
     "/": overviewView,
     "/deliveries": deliveriesView,
-    "/deliveries/change": needsAccount(needsNewLeader("Deliveries", bulkChangeView)),
+    "/deliveries/change": needsAccount(bulkChangeView),
     "/deliveries/:id": needsAccount(deliveryView),
     "/failures": failuresView,
     "/destinations": destinationsView,
     "/destinations/detail": needsAccount(destinationView),
     "/schedules": needsAccount(schedulesView),
-    "/schedules/-/new": needsAccount(needsNewLeader("Schedules", newScheduleView)), // "new" can be an id
-    "/schedules/:id": needsAccount(needsNewLeader("Schedules", scheduleView)),
-    "/schedules/:id/edit": needsAccount(needsNewLeader("Schedules", editScheduleView)),
-    "/queues": needsAccount(needsNewLeader("Queues", queuesView)),
+    "/schedules/-/new": needsAccount(newScheduleView), // "new" can be an id
+    "/schedules/:id": needsAccount(scheduleView),
+    "/schedules/:id/edit": needsAccount(editScheduleView),
+    "/queues": needsAccount(queuesView),
     "/settings": needsAccount(settingsView),
-    "/settings/credentials": needsAccount(needsNewLeader("Credentials", credentialsView)),
+    "/settings/credentials": needsAccount(credentialsView),
     "/settings/credentials/-/new": needsAccount(newCredentialView),
-    "/settings/credentials/:name": needsAccount(needsNewLeader("Credentials", credentialView)),
-    "/settings/credentials/:name/edit": needsAccount(needsNewLeader("Credentials", editCredentialView)),
+    "/settings/credentials/:name": needsAccount(credentialView),
+    "/settings/credentials/:name/edit": needsAccount(editCredentialView),
     "/settings/signature-format/edit": needsAccount(formatView),
     "/search": searchView,
     "/audit": auditView,

@@ -10,7 +10,6 @@ import { card, figures, pageHeader } from "../shared/widgets.js";
 import { overviewExtras } from "./conditions.js";
 import { liveList } from "./listing.js";
 import { nextStepCard } from "./next-step.js";
-import { OldLeaderError } from "./old-leader.js";
 import { busiestCustomersCard, failingEndpointsCard, loadRanking } from "./rankings.js";
 import { restoreLine } from "./restore.js";
 import { clusterCard, diskCard } from "./server.js";
@@ -49,7 +48,7 @@ export async function overviewView({ query, signal }) {
   const top = h("div", { class: "stack" });
   const showVerdict = (list) => patch(top, verdict(list, (condition) => overviewExtras(condition, () => content.refresh())));
   const loadFigures = () => Promise.all([
-    loadStats(period),
+    api.get("/stats", { period }),
     isOperator && session.account && serverAPI.get("/stats"),
     loadRanking("failing-endpoints", isOperator),
     loadRanking("applications", isOperator),
@@ -74,18 +73,10 @@ export async function overviewView({ query, signal }) {
   ];
 }
 
-async function loadStats(period) {
-  if (period === "day") return api.get("/stats");
-  const stats = await api.get("/stats", { period });
-  // An older leader ignores the period.
-  if (stats.bucket_seconds === 3600) throw new OldLeaderError("The cluster's leader runs an older release, which counts only the last 24 hours.");
-  return stats;
-}
-
 /** Returns the hour if it has all of the day's traffic, the week if only that has any, and otherwise the day. */
 async function periodWithData() {
   async function traffic(period) {
-    const { totals: sums } = await loadStats(period);
+    const { totals: sums } = await api.get("/stats", { period });
     return sums.accepted + sums.delivered + sums.failed_attempts;
   }
   const day = await traffic("day");

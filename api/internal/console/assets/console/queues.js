@@ -13,7 +13,6 @@ import { badge, button, empty, notice, pageHeader, toast } from "../shared/widge
 import { pager } from "./listing.js";
 import { keyLink } from "./names.js";
 import { nextStep } from "./next-step.js";
-import { checkKeyFilter } from "./old-leader.js";
 import { api, href, may } from "./session.js";
 
 /** @typedef {{name: string, parallelism: number, paused: boolean, lag: number, active: number, key_id?: string}} Queue */
@@ -21,7 +20,7 @@ import { api, href, may } from "./session.js";
 const pageSize = 50;
 
 /** @type {(filter?: {key_id?: string}) => Promise<Queue[]>} */
-const loadQueues = async (filter = {}) => checkKeyFilter(filter, await api.get("/queues", filter)).data;
+const loadQueues = async (filter = {}) => (await api.get("/queues", filter)).data;
 
 /** @param {number} value */
 function parallelismField(value) {

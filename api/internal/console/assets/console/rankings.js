@@ -7,7 +7,7 @@ import { number } from "../shared/format.js";
 import { table } from "../shared/table.js";
 import { card } from "../shared/widgets.js";
 import { accountColumn, customerLink, hrefIn, receiverName } from "./names.js";
-import { api, unknownToLeader } from "./session.js";
+import { api } from "./session.js";
 import { failureDetail } from "./words.js";
 
 /**
@@ -35,8 +35,7 @@ const rankingLength = 10;
  */
 export async function loadRanking(name, isOperator) {
   /** @type {{data: (Counts & Customer & {account: {id: string, name: string}})[], exact: boolean}} */
-  const { data, exact } = await api.get(`/top/${name}`, { limit: rankingLength }).catch(unknownToLeader)
-    ?? { data: [], exact: true };
+  const { data, exact } = await api.get(`/top/${name}`, { limit: rankingLength });
   const rows = data.map(({ account, application, endpoint, ...counts }) => ({
     ...counts,
     ...(isOperator && { account_id: account.id, account_name: account.name }),

@@ -96,11 +96,6 @@ export function fanOutClient(prefix) {
 /** The client for all routes of /api/v1. */
 export const fanOut = fanOutClient("");
 
-/** Ignores the error of a route that a leader of release 0.2.0 lacks, during an upgrade. */
-export function unknownToLeader(error) {
-  if (error.status !== 404) throw error;
-}
-
 /** The path of the console. */
 export const base = `${root}/console`;
 
@@ -113,8 +108,7 @@ const toAccount = ({ account_id: id, name }) => ({ id, name });
 
 /** Reads the session that the cookie belongs to. */
 export async function openSession() {
-  // A leader of an older release knows only full keys.
-  const { role, account, scope = "full", payloads = true, key } = await serverAPI.get("/session");
+  const { role, account, scope, payloads, key } = await serverAPI.get("/session");
   if (!scopes.includes(scope)) {
     await serverAPI.delete("/session");
     throw new Error(`This key has the scope “${scope}”, so it cannot read what the console shows.`);

@@ -11,7 +11,7 @@ import { shortTime, time } from "../shared/time.js";
 import { badge, button, card, empty, facts, notice, pageHeader, toast } from "../shared/widgets.js";
 import { ofSubject, subjectConditions } from "./conditions.js";
 import { pager } from "./listing.js";
-import { href, may, serverAPI, unknownToLeader } from "./session.js";
+import { href, may, serverAPI } from "./session.js";
 
 /**
  * @typedef {object} Source
@@ -24,7 +24,7 @@ import { href, may, serverAPI, unknownToLeader } from "./session.js";
  * @property {string} since
  * @property {number} lag_seconds
  * @property {number} pending
- * @property {boolean} [pending_known] a leader of 0.3.0 leaves it out
+ * @property {boolean} pending_known
  * @property {number} refused
  *
  * @typedef {{id: string, key: string, app?: string, bytes: number, created_at: string, error: string}} Refusal
@@ -49,7 +49,7 @@ const states = {
  */
 export async function loadSources(accountID) {
   /** @type {Source[]} */
-  const all = (await serverAPI.get("/sources").catch(unknownToLeader))?.data ?? [];
+  const all = (await serverAPI.get("/sources")).data;
   return all.filter((source) => !accountID || (source.account_id ?? accountID) === accountID);
 }
 
@@ -60,19 +60,16 @@ const sourceLink = ({ name }) => h("a", { href: href(path`/sources/${name}`) }, 
 const stateBadge = ({ state }) => badge(states[state][0], states[state][1]);
 
 /** @param {Source} source */
-const isCounted = (source) => source.pending_known ?? source.state !== "failing";
-
-/** @param {Source} source */
 function lagText(source) {
   if (source.lag_seconds > 0) return duration(source.lag_seconds * 1000);
-  return isCounted(source) ? "None" : "Unknown";
+  return source.pending_known ? "None" : "Unknown";
 }
 
 /** @param {number} n */
 const countText = (n) => `${number(n)}${n === maxCount ? " or more" : ""}`;
 
 /** @param {Source} source */
-const pendingText = (source) => (isCounted(source) ? countText(source.pending) : "Unknown");
+const pendingText = (source) => (source.pending_known ? countText(source.pending) : "Unknown");
 
 /** @param {Source[]} rows */
 function sourceTable(rows) {

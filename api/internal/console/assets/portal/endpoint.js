@@ -16,7 +16,7 @@ import {
   filterForm, listParams, messageFields, nothingFound, resultFields, statusField,
 } from "./filters.js";
 import { headersCard } from "./headers.js";
-import { backlog, dayCard, plainState, stateReason, withHealth } from "./health.js";
+import { backlog, dayCard, plainState, stateReason } from "./health.js";
 import { href, link, tabs } from "./links.js";
 import { messageColumns } from "./messages.js";
 import { endpointName } from "./names.js";
@@ -36,7 +36,7 @@ const advice = "A message appears here as soon as the sender creates it for this
 /** Loads an endpoint with its health, and its application's conditions. */
 async function loadEndpoint(id) {
   const [endpoint, conditions] = await Promise.all([app.get(path`/endpoint/${id}`, { with_health: true }), loadConditions(app)]);
-  return { ...withHealth(endpoint), conditions };
+  return { ...endpoint, conditions };
 }
 
 /** Says what the endpoint's plain state means for its messages, and what helps. */

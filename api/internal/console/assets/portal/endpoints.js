@@ -7,7 +7,7 @@ import { live } from "../shared/live.js";
 import { table } from "../shared/table.js";
 import { empty, pageHeader } from "../shared/widgets.js";
 import { app, isInbox, isSender, may, nextStep } from "./context.js";
-import { backlog, dayCell, stateBadges, stateReason, withHealth } from "./health.js";
+import { backlog, dayCell, stateBadges, stateReason } from "./health.js";
 import { link } from "./links.js";
 import { endpointLink } from "./names.js";
 import { pager, pageSize } from "./paging.js";
@@ -55,7 +55,7 @@ export async function endpointsView({ query, signal }) {
       conditionList(otherConditions(conditions, page.data), extrasOf),
       table({
         label: "Endpoints",
-        rows: page.data.map(withHealth),
+        rows: page.data.filter((/** @type {{health?: object}} */ { health }) => health), // the others were deleted meanwhile
         key: (endpoint) => endpoint.id,
         columns: columns(conditions),
         empty: empty("No endpoints yet", may("ManageEndpoint")

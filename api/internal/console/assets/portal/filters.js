@@ -13,11 +13,7 @@ import { canceled, failed, messageStatuses, pending, retrying, succeeded } from 
 const names = ["status", "status_code_class", "event_types", "channel", "tag", "payload"];
 const dayMs = 86_400_000;
 
-/** Links of release 0.2.0 have `after` and `before`. */
-const rangeOf = ({ after, before, since = after, until = before }) => ({ since, until });
-
-const isFiltered = (query) =>
-  [...names, "id"].some((name) => query[name]) || Object.values(rangeOf(query)).some(Boolean);
+const isFiltered = (query) => [...names, "id", "since", "until"].some((name) => query[name]);
 
 function choice(label, name, query, pairs) {
   const options = [["", "Any"], ...pairs.map(([value, text]) => [String(value), text])];
@@ -53,7 +49,7 @@ export function resultFields(query) {
 /** The fields for event type, tag, channel and time. A message's type need not be in the catalog. */
 export async function messageFields(query) {
   // An inbox takes its provider's spelling, and its messages have neither tags nor channels.
-  if (isInbox) return [input("Event type", { name: "event_types", value: query.event_types, placeholder: "Any" }), rangeField("Time", rangeOf(query))];
+  if (isInbox) return [input("Event type", { name: "event_types", value: query.event_types, placeholder: "Any" }), rangeField("Time", query)];
   const { data: types } = await api.get("/event-type", { limit: 250 }); // only suggestions
   const text = (label, name, attributes) => input(label, {
     name, value: query[name], placeholder: "Any", pattern: "[\\w.\\-]{1,256}",
@@ -66,7 +62,7 @@ export async function messageFields(query) {
       pattern: "[\\w.\\/\\\\#\\-]{1,128}", title: "Letters, digits and the characters - _ . / \\ #",
     }),
     text("Channel", "channel"),
-    rangeField("Time", rangeOf(query)),
+    rangeField("Time", query),
   ];
 }
 
@@ -85,7 +81,7 @@ export function filterForm(query, ...fields) {
 /** Returns the API's parameters for the page of a list that the URL's query describes. */
 export function listParams(query) {
   const params = Object.fromEntries(names.map((name) => [name, query[name]]));
-  const { since: after, until } = readRange(rangeOf(query));
+  const { since: after, until } = readRange(query);
   // With `after` alone, the API would start with the oldest page.
   const before = until ?? (after && new Date(Date.now() + dayMs).toISOString());
   return { ...params, after, before, limit: pageSize, iterator: query.iterator };

@@ -51,21 +51,6 @@ const series = [
 ];
 
 /**
- * Completes an endpoint that has come without its health, as from a leader of release 0.2.0.
- * @param {Omit<Endpoint, "health"> & {health?: Health}} endpoint
- * @returns {Endpoint}
- */
-export function withHealth(endpoint) {
-  return {
-    ...endpoint,
-    health: endpoint.health ?? {
-      state: endpoint.disabled ? "disabled" : "unknown", failingSince: null, lastSuccessAt: null, cause: null,
-      waiting: 0, nextAttemptAt: null, disabledReason: null, lastDay: null,
-    },
-  };
-}
-
-/**
  * Returns the tone and name of an endpoint's plain state, or null if a condition replaces it.
  * @param {{id: string}} endpoint
  * @param {Health["state"]} state

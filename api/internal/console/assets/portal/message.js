@@ -155,7 +155,7 @@ export async function messageView({ params: { id }, query, signal }) {
     ]),
     render([[message], current, page], refresh) {
       patch(status, messageStatus(current, { withWait: false })); // each endpoint's section has its own
-      patch(warning, current.delivery?.status === "unmatched" && unmatchedNotice(message, current.delivery));
+      patch(warning, current.delivery.status === "unmatched" && unmatchedNotice(message, current.delivery));
       return [
         !query.iterator && receipts.show(),
         endpointSections(message, page.data, log, skips, query, refresh),

@@ -88,8 +88,6 @@ function scannedList(query, signal) {
   }
   function render(loaded, refresh) {
     const { done, scanned } = loaded.at(-1);
-    // A leader of release 0.2.0 ignores these filters.
-    if (!scanned) return notice("warn", "Filters by status and payload need an upgrade of the server.");
     const total = count(loaded.reduce((sum, page) => sum + page.scanned.messages, 0), "message");
     return [
       messageTable(loaded.flatMap((page) => page.data),

@@ -54,21 +54,13 @@ function recoveryStart(value) {
 const post = ({ id }, { route, ...range }, params) =>
   app.post(path`/endpoint/${id}/${route}`, readRange(range), params);
 
-/** A cluster with a node of release 0.2.0 can recover, but not count. */
-function countPage(endpoint, selection, iterator) {
-  return post(endpoint, selection, { dry_run: true, iterator }).catch((error) => {
-    if (error.body?.code !== "upgrade_required") throw error;
-    return { count: 0, expired: 0, exact: false };
-  });
-}
-
 /** Counts what selections would send, up to a limit. `routes` has those that may send any. */
 async function countMessages(endpoint, selections) {
   const sum = { count: 0, expired: 0, exact: true, routes: new Set() };
   for (const selection of selections) {
     let page = {};
     for (let requests = 0; requests < maxCountRequests; requests++) {
-      page = await countPage(endpoint, selection, page.iterator);
+      page = await post(endpoint, selection, { dry_run: true, iterator: page.iterator });
       sum.count += page.count;
       sum.expired += page.expired;
       if (page.count > 0) sum.routes.add(selection.route);

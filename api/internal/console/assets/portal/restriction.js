@@ -22,10 +22,8 @@ async function loadHeaders({ id }) {
  * @param {Endpoint} endpoint
  */
 async function loadScript({ id }) {
-  const script = await app.get(path`/endpoint/${id}/transformation`).catch((error) => {
-    if (error.status !== 404) throw error; // a leader of release 0.2.0 runs no scripts
-  });
-  return script?.enabled ? `// webhook.env = ${JSON.stringify(script.variables ?? {})}\n${script.code}` : "";
+  const script = await app.get(path`/endpoint/${id}/transformation`);
+  return script.enabled ? `// webhook.env = ${JSON.stringify(script.variables ?? {})}\n${script.code}` : "";
 }
 
 /**

@@ -59,9 +59,8 @@ export function deliveryStatus(delivery, endpoint) {
   return [badge(tone, name), lines.map((line) => h("small", {}, line))];
 }
 
-/** Shows the status of a message that was read with with_status. Release 0.2.0 reports none. */
+/** Shows the status of a message that was read with with_status. */
 export function messageStatus({ delivery }, { withWait = true } = {}) {
-  if (!delivery) return h("span", { class: "muted" }, "Unknown");
   const { status, counts, nextAttemptAt, waitingFor } = delivery;
   const words = { delivered: "delivered", pending: "pending", failed: "failed", skipped: "not\u00a0sent" };
   const parts = Object.entries(words).filter(([name]) => counts[name] > 0);

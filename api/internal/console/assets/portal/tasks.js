@@ -38,10 +38,7 @@ const names = {
  */
 export async function loadTasks(endpointID) {
   /** @type {{data: Task[]}} */
-  const page = await api.get("/background-task", { endpoint_id: endpointID, limit: 100 }).catch((error) => {
-    if (error.status !== 404) throw error;
-    return { data: [] }; // a leader of release 0.2.0 has no tasks
-  });
+  const page = await api.get("/background-task", { endpoint_id: endpointID, limit: 100 });
   const newest = page.data.find((task) => !task.data.queued);
   if (newest && Date.now() - Date.parse(newest.data.createdAt) < recentMs) {
     const before = new Date(Date.now() + recentMs).toISOString();

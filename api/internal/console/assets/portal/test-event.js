@@ -22,7 +22,6 @@ export const exampleNotes = {
 async function preview(name) {
   if (name === ping) return jsonBlock("Payload", { success: true });
   const { example } = await api.get(path`/event-type/${name}`, { with_example: true });
-  if (!example) return null; // the server is of an older release
   const note = exampleNotes[example.source];
   return [jsonBlock("Payload", example.payload), note && h("small", {}, note)];
 }

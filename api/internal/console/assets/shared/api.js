@@ -63,8 +63,8 @@ const maxRetryAfterMs = 5000;
  * @param {object} options
  * @param {string} options.base The prefix of every path, after root.
  * @param {Record<string, string>} options.headers
- * @param {Record<string, string>} [options.fallbackHeaders] For a second try, if the server has
- *   ignored the others: it is of an older release, or a proxy drops unknown headers.
+ * @param {Record<string, string>} [options.fallbackHeaders] For a second try, if a proxy has
+ *   dropped the others.
  * @param {() => object} [options.query] Returns parameters to add to every request.
  * @param {() => void} [options.onUnauthorized] Runs after each 401.
  * @param {Function} [options.reviver] For JSON.parse.

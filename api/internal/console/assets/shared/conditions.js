@@ -22,7 +22,7 @@ import { badge, notice } from "./widgets.js";
  * @property {string} id
  * @property {string} kind
  * @property {string} severity
- * @property {string} [owner] Absent in the list of an older release.
+ * @property {string} owner
  * @property {string} title
  * @property {Subject} subject
  * @property {string} since
@@ -70,8 +70,7 @@ export const toneOf = ({ severity, kind }) => (kind === "endpoint_failing" ? "wa
 export function loadConditions(client, query) {
   return client.get("/conditions", { limit: maxListed, ...query }).catch((error) => {
     if (!(error instanceof APIError)) throw error;
-    const failure = error.status === 404 ? "The server that responded runs an older release, which has no such list." : error.message;
-    return { data: [], kinds: [], failure };
+    return { data: [], kinds: [], failure: error.message };
   });
 }
 

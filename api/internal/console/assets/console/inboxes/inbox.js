@@ -11,7 +11,6 @@ import { live } from "../../shared/live.js";
 import { time } from "../../shared/time.js";
 import { card, notice, pageHeader } from "../../shared/widgets.js";
 import { framed, inboxKind } from "../customers/frame.js";
-import { needsNewLeader } from "../old-leader.js";
 import { api, fanOut, may } from "../session.js";
 import { inboxesView, newInboxView } from "./list.js";
 import { loadProviders, providerOf } from "./providers.js";
@@ -101,8 +100,8 @@ async function overviewView({ signal }, customer) {
 
 /** The views of inboxes, by their routes in the console. */
 export const inboxRoutes = {
-  "/inboxes": needsNewLeader("Inboxes", inboxesView),
-  "/inboxes/-/new": needsNewLeader("Inboxes", newInboxView), // "new" can be a uid
+  "/inboxes": inboxesView,
+  "/inboxes/-/new": newInboxView, // "new" can be a uid
   "/inboxes/:app": framed(inboxKind, "/overview", overviewView),
   "/inboxes/:app/details": framed(inboxKind, "/details", inboxSettingsView),
   ...Object.fromEntries(Object.entries(applicationRoutes)

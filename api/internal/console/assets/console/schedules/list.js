@@ -11,7 +11,6 @@ import { badge, breakableURL, empty, notice, pageHeader } from "../../shared/wid
 import { ofSubject } from "../conditions.js";
 import { liveList, pager, shorten } from "../listing.js";
 import { nextStep } from "../next-step.js";
-import { checkKeyFilter, explainOldLeader } from "../old-leader.js";
 import { api, href, may } from "../session.js";
 import { runResult, stateOf } from "./runs.js";
 
@@ -46,12 +45,12 @@ function stateCell(row, conditions) {
 }
 
 /** @param {Row} row */
-function timesCell({ cron, timezone, in_words: words, warnings }) {
-  return [h("code", {}, shorten(cron)), h("small", {}, words ?? timezone), warnings && badge("warn", "Check its times")];
+function timesCell({ cron, in_words: words, warnings }) {
+  return [h("code", {}, shorten(cron)), h("small", {}, words), warnings && badge("warn", "Check its times")];
 }
 
 /** @param {Row} row */
-function nextCell({ next_run_at: at, next_runs: runs = [] }) {
+function nextCell({ next_run_at: at, next_runs: runs }) {
   return at && [time(at, fromNow), [at, ...runs.slice(1, 3).map((run) => run.at)].map((each) => h("small", {}, time(each)))];
 }
 
@@ -115,8 +114,7 @@ function matching(text) {
  * @returns {Promise<Page>}
  */
 async function loadPage(key, cursor) {
-  const query = { key_id: key, cursor, limit: pageSize };
-  const page = checkKeyFilter(query, await api.get("/schedules", query));
+  const page = await api.get("/schedules", { key_id: key, cursor, limit: pageSize });
   return key && page.data.length === 0 && page.next_cursor ? loadPage(key, page.next_cursor) : page;
 }
 
@@ -127,7 +125,7 @@ export async function schedulesView({ query, signal }) {
   const list = await liveList({
     signal,
     interval: 5000,
-    load: () => Promise.all([load().catch(explainOldLeader("serve schedules")), loadConditions(api)]),
+    load: () => Promise.all([load(), loadConditions(api)]),
     render: (/** @type {[Page, Conditions]} */ loaded) => results(loaded, query),
   });
   /** @param {Record<string, string>} values */

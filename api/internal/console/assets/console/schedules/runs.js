@@ -11,7 +11,7 @@ import { statusBadge } from "../words.js";
 /**
  * @typedef {object} Run One run that was made, or consecutive ones that were not.
  * @property {string} planned_at
- * @property {string} [planned_local] Absent if the leader is 0.3.0.
+ * @property {string} planned_local
  * @property {"made" | "skipped" | "missed"} outcome
  * @property {number} count
  * @property {boolean} manual
@@ -24,9 +24,9 @@ import { statusBadge } from "../words.js";
  * @property {string} description
  * @property {string} cron
  * @property {string} timezone
- * @property {string} [in_words] Absent if the leader is 0.3.0.
+ * @property {string} in_words
  * @property {string[]} [warnings]
- * @property {Planned[]} [next_runs]
+ * @property {Planned[]} next_runs
  * @property {boolean} paused
  * @property {boolean} skip_if_pending
  * @property {string} target
@@ -41,7 +41,7 @@ import { statusBadge } from "../words.js";
  *
  * @typedef {{at: string, local: string}} Planned A time, and its reading in the schedule's zone.
  *
- * @typedef {ListedSchedule & {next_runs: Planned[], recent_runs: Run[], send: Record<string, any>, qstash?: true}} Schedule
+ * @typedef {ListedSchedule & {recent_runs: Run[], send: Record<string, any>, qstash?: true}} Schedule
  */
 
 /** @type {Record<string, string>} */

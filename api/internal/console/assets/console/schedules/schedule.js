@@ -83,7 +83,7 @@ function runDetails({ outcome, manual, reason, status, queue_id: id = "" }) {
 
 /** @param {import("./runs.js").Run} run */
 function plannedFor({ planned_at: at, planned_local: local, count }) {
-  return [local ? zonedTime({ at, local }) : time(at), count > 1 && h("small", {}, "and later")];
+  return [zonedTime({ at, local }), count > 1 && h("small", {}, "and later")];
 }
 
 /** @param {Schedule} schedule */
@@ -108,7 +108,7 @@ function recentRuns({ id, timezone, recent_runs: rows }) {
 /** @param {Schedule} schedule */
 function timesCard({ cron, timezone, in_words: words, next_runs: times, skip_if_pending: skips }) {
   return card({ title: "Next runs", description: [h("code", {}, cron), ` in ${timezone}`] },
-    words && h("p", {}, `It runs ${words}.`),
+    h("p", {}, `It runs ${words}.`),
     times.length > 0 ? nextTimes(times) : h("p", { class: "muted" }, "No run is planned."),
     skips && h("small", {}, "A run is skipped while the delivery of an earlier one is pending."));
 }

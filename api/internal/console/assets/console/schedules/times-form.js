@@ -55,7 +55,6 @@ export async function timesFields({ cron, timezone }) {
     return result;
   }
 
-  const first = await update();
-  if (first.status === 404) throw first;
+  await update();
   return fields;
 }

@@ -11,13 +11,13 @@ import { payloadOffer, payloadText } from "./payloads.js";
 
 /**
  * @typedef {import("./hits.js").Hit} Hit
- * @typedef {object} Found A leader of release 0.3.0 omits the last three.
+ * @typedef {object} Found
  * @property {Hit[]} data
  * @property {boolean} more
  * @property {boolean} complete
- * @property {string[]} [searched]
- * @property {string[]} [not_searched]
- * @property {string | null} [next_cursor]
+ * @property {string[]} searched
+ * @property {string[]} not_searched
+ * @property {string | null} next_cursor
  *
  * @typedef {object} Extent Where a search has looked.
  * @property {string} place
@@ -81,11 +81,7 @@ async function search(q, app) {
  * @param {Found & Extent} found
  * @param {boolean} hasMissed
  */
-function extentCard(q, { searched, not_searched: left = [], next_cursor: cursor, complete, older }, hasMissed) {
-  if (!searched) {
-    return (hasMissed || !complete) && notice("warn", "The cluster's leader runs an older release, which searches no keys, labels or trace IDs.",
-      !complete && " There was also too much to search completely.");
-  }
+function extentCard(q, { searched, not_searched: left, next_cursor: cursor, older }, hasMissed) {
   /** @type {(title: string, places: string[]) => import("../../shared/dom.js").Child} */
   const list = (title, places) => places.length > 0 &&
     h("div", {}, h("h3", {}, title), h("ul", { "aria-label": title }, places.map((place) => h("li", {}, place))));

@@ -140,7 +140,7 @@ async function create(kind) {
     scope,
     payloads: withoutPayloads ? false : undefined,
     expires_at: date ?? (days ? new Date(Date.now() + days * dayMs) : undefined),
-  }).then((key) => checkRestricted(key, scope !== "full" || withoutPayloads || days));
+  });
   const noPayloads = h("fieldset", {}, checkbox("No payloads", {
     name: "no_payloads",
     checked: !session.payloads,
@@ -159,13 +159,6 @@ async function create(kind) {
   if (!key) return;
   await showNewKey(`New ${fullNoun}`, key.api_key ?? key.token, fullNoun);
   await reload();
-}
-
-// During an upgrade, a leader of an older release ignores the restrictions.
-async function checkRestricted(key, wanted) {
-  if (key.scope || !wanted) return key;
-  await api.delete(path`/keys/${key.id}`);
-  throw new Error("Keys can be restricted once every node is upgraded.");
 }
 
 async function revoke(kind, key, isLast) {

@@ -7,13 +7,13 @@ import { apiKeys, keysCard, ownKeyCard } from "./keys.js";
 import { policyCard } from "./policy.js";
 import { secretCard } from "./secret.js";
 import { formatCard, loadFormat } from "./signature-format.js";
-import { api, may, session, unknownToLeader } from "../session.js";
+import { api, may, session } from "../session.js";
 
 /** @type {import("../../shared/router.js").View} */
 export async function settingsView() {
   const description = `The keys, signatures, credentials, domains and retry policy of ${session.account.name}.`;
   const [keys, domains, policy, format] = await Promise.all([
-    may("full") && keysCard(apiKeys), api.get("/domains"), api.get("/default-policy").catch(unknownToLeader), loadFormat(),
+    may("full") && keysCard(apiKeys), api.get("/domains"), api.get("/default-policy"), loadFormat(),
   ]);
   return [
     pageHeader("Settings", { description }),
@@ -21,6 +21,6 @@ export async function settingsView() {
     formatCard(format),
     credentialsCard(),
     domainsCard(domains.data),
-    policy && policyCard(policy),
+    policyCard(policy),
   ];
 }

@@ -16,7 +16,7 @@ import { afterDialog, removeButton, routeOf } from "./setting.js";
  * @property {boolean} enabled
  * @property {Record<string, string> | null} variables
  * @property {string} [updatedAt]
- * @property {boolean} [byCustomer] Absent without a script, and from a leader of release 0.3.0.
+ * @property {boolean} [byCustomer] Absent without a script.
  * @property {boolean} [hidden] The caller may read neither code nor variables.
  */
 

@@ -1,6 +1,6 @@
 // Whether the consumers of a message's polling endpoints have confirmed it.
 
-import { APIError, path } from "../../shared/api.js";
+import { path } from "../../shared/api.js";
 import { h } from "../../shared/dom.js";
 import { badge } from "../../shared/widgets.js";
 import { app } from "../context.js";
@@ -42,10 +42,7 @@ export function receiptLog(messageID) {
     async load() {
       if (receipts?.length === 0) return;
       /** @type {{data: Receipt[]}} */
-      const { data } = await app.get(path`/msg/${messageID}/consumer`).catch((error) => {
-        if (error instanceof APIError && error.status === 404) return { data: [] }; // a leader of an older release
-        throw error;
-      });
+      const { data } = await app.get(path`/msg/${messageID}/consumer`);
       if (data.length > 0) destinations ??= await loadAll(app, "/destination");
       receipts = data;
     },
