@@ -138,7 +138,7 @@ func (c *Client) RotateSigningSecret(ctx context.Context, overlap time.Duration)
 }
 
 // SetSigningSecret is RotateSigningSecret with a secret of your choice: "whsec_" and the base64 of 24
-// to 64 random bytes. It lets several servers sign alike, and is safe to repeat. It needs release 0.4.0.
+// to 64 random bytes. It lets several servers sign alike, and is safe to repeat.
 func (c *Client) SetSigningSecret(ctx context.Context, secret string, overlap time.Duration) (Rotation, error) {
 	return c.changeSigningSecret(ctx, http.MethodPut, "", map[string]any{"signing_secret": secret}, overlap)
 }

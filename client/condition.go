@@ -12,7 +12,7 @@ type Condition struct {
 	ID       string `json:"id"`       // stays the same for as long as the kind and the subject do
 	Kind     string `json:"kind"`     // such as endpoint_failing; later releases add kinds
 	Severity string `json:"severity"` // error, warning or notice
-	Owner    string `json:"owner"`    // server, company or customer; empty before release 0.5.0
+	Owner    string `json:"owner"`    // server, company or customer
 	Title    string `json:"title"`    // a few words for the kind
 	Subject  struct {
 		Type        string           `json:"type"` // such as server, endpoint or queue
@@ -52,7 +52,7 @@ type ConditionOptions struct {
 	Limit       int    // of each kind and owner, 1 to 1000; 0: the server's default, 20
 }
 
-// Conditions returns what is wrong. A server or leader of release 0.3.0 responds with an error.
+// Conditions returns what is wrong.
 func (c *Client) Conditions(ctx context.Context, o ConditionOptions) (ConditionList, error) {
 	q := url.Values{}
 	if o.Kind != "" {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"iter"
 	"net/http"
 	"net/url"
@@ -220,9 +219,6 @@ func (d DestinationChange) MarshalJSON() ([]byte, error) {
 // override these limits.
 func (c *Client) ChangeDestination(ctx context.Context, name string, change DestinationChange) ([]Destination, error) {
 	p, err := c.destinations(ctx, http.MethodPatch, "/"+url.PathEscape(name), url.Values{}, 0, "", change)
-	if err == nil && change.Quota != nil && len(p.Data) > 0 && p.Data[0].Quota == nil {
-		err = fmt.Errorf("client: change destination: %w: this server has ignored the quota; upgrade it to 0.3.0 or later", errors.ErrUnsupported)
-	}
 	return p.Data, err
 }
 

@@ -138,7 +138,7 @@ type EndpointFailure struct {
 	MessageID  string    `json:"msgId"`
 }
 
-// EndpointHealth returns the health of an endpoint. It needs a server of release 0.3.0 or later.
+// EndpointHealth returns the health of an endpoint.
 func (c *Client) EndpointHealth(ctx context.Context, app, endpoint string) (EndpointHealth, error) {
 	return decoded[EndpointHealth](ctx, c.doFanOut, http.MethodGet, endpointPath(app, endpoint)+"/health", nil)
 }

@@ -214,12 +214,3 @@ func TestMessageIsRetriedOnlyWithAKey(t *testing.T) {
 	sent, err := serve(t, busy, accepted).client(o).SendMessage(t.Context(), "shop", m)
 	same(t, sent.ID, err, "msg_1")
 }
-
-func TestSearchOfMessagesFailsWithAServerThatIgnoresIt(t *testing.T) {
-	c := serve(t, response{status: 200, body: `{"data":[{"id":"msg_1"}],"done":true}`}).client(client.Options{})
-	var errs []error
-	for _, err := range c.Messages(t.Context(), "shop", client.MessageFilter{Status: "failed"}) {
-		errs = append(errs, err)
-	}
-	wantError(t, errors.Join(errs...), errors.ErrUnsupported, "0.3.0")
-}

@@ -1,10 +1,7 @@
 package client
 
 import (
-	"cmp"
 	"context"
-	"errors"
-	"fmt"
 	"net/http"
 	"net/url"
 	"time"
@@ -26,7 +23,6 @@ type Key struct {
 	CreatedAt  time.Time  `json:"created_at"`
 	LastUsedAt *time.Time `json:"last_used_at,omitempty"`
 
-	// Servers before 0.3.0 leave these empty. All their keys have ScopeFull.
 	Name      string     `json:"name,omitempty"`
 	Scope     string     `json:"scope,omitempty"`
 	Payloads  *bool      `json:"payloads,omitempty"`   // false: see KeyOptions.NoPayloads
@@ -60,10 +56,6 @@ func (o KeyOptions) request() any {
 	return in
 }
 
-func (o KeyOptions) restricts() bool {
-	return o.Scope != "" && o.Scope != ScopeFull || o.NoPayloads || !o.ExpiresAt.IsZero()
-}
-
 // A NewKey is a newly created API key. Its secret is shown only this once.
 type NewKey struct {
 	Key
@@ -76,14 +68,10 @@ func (c *Client) Keys(ctx context.Context) ([]Key, error) {
 	return list.Data, err
 }
 
-// Scope returns the scope of the client's API key. A server before 0.3.0, whose keys all have
-// ScopeFull, returns that or refuses the call.
+// Scope returns the scope of the client's API key.
 func (c *Client) Scope(ctx context.Context) (string, error) {
 	session, err := decoded[struct{ Role, Scope string }](ctx, c.do, http.MethodGet, "/v1/session", nil)
-	if err != nil {
-		return "", err
-	}
-	return cmp.Or(session.Scope, ScopeFull), nil
+	return session.Scope, err
 }
 
 // CreateKey creates an additional API key, which may do what the client's own key may.
@@ -91,18 +79,9 @@ func (c *Client) CreateKey(ctx context.Context) (NewKey, error) {
 	return c.CreateKeyWith(ctx, KeyOptions{})
 }
 
-// CreateKeyWith creates an API key with a name or restrictions. A server before 0.3.0 would ignore
-// the restrictions, so the key is revoked, and the error matches errors.ErrUnsupported.
+// CreateKeyWith creates an API key with a name or restrictions.
 func (c *Client) CreateKeyWith(ctx context.Context, o KeyOptions) (NewKey, error) {
-	key, err := decoded[NewKey](ctx, c.do, http.MethodPost, "/v1/keys", o.request())
-	if err != nil || key.Scope != "" || !o.restricts() {
-		return key, err
-	}
-	err = fmt.Errorf("client: create key: %w: this server cannot restrict keys; upgrade it to 0.3.0 or later", errors.ErrUnsupported)
-	if failure := c.DeleteKey(ctx, key.ID); failure != nil {
-		err = fmt.Errorf("%w, and revoke the unrestricted key %s that it created (%v)", err, key.ID, failure)
-	}
-	return NewKey{}, err
+	return decoded[NewKey](ctx, c.do, http.MethodPost, "/v1/keys", o.request())
 }
 
 // DeleteKey revokes the key with the given id. It returns ErrConflict for the account's last

@@ -3,12 +3,9 @@ package client
 import (
 	"cmp"
 	"context"
-	"errors"
-	"fmt"
 	"iter"
 	"net/http"
 	"net/url"
-	"slices"
 	"strconv"
 	"time"
 
@@ -118,15 +115,8 @@ func (c *Client) page(ctx context.Context, path string, f Filter) (Page, error) 
 		call = c.doAdmin
 		q.Set("account_id", f.AccountID)
 	}
-	page, err := decoded[Page](ctx, call, http.MethodGet, path+pageQuery(q, f.Limit, f.Cursor), nil)
-	if f.KeyID != "" && slices.ContainsFunc(page.Data, func(d Summary) bool { return d.KeyID != f.KeyID }) {
-		return Page{}, errKeyFilter
-	}
-	return page, err
+	return decoded[Page](ctx, call, http.MethodGet, path+pageQuery(q, f.Limit, f.Cursor), nil)
 }
-
-// errKeyFilter keeps the list of an older server, which ignores the filter, from passing for one key's work.
-var errKeyFilter = fmt.Errorf("client: %w: this server cannot filter by key; upgrade it to 0.4.0 or later", errors.ErrUnsupported)
 
 func pageQuery(q url.Values, limit int, cursor string) string {
 	if limit != 0 {

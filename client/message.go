@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"iter"
 	"net/http"
@@ -43,7 +42,7 @@ type Message struct {
 	ContentType string          `json:"contentType"` // empty: JSON
 	Test        bool            `json:"test"`
 
-	// Delivery is nil in the result of SendMessage, and from a server before 0.3.0.
+	// Delivery is nil in the result of SendMessage.
 	Delivery *MessageDelivery `json:"delivery"`
 }
 
@@ -95,8 +94,8 @@ type MessageFilter struct {
 	Channel, Tag string
 	Since, Until time.Time // at most 90 days are listed
 
-	// These need a server of release 0.3.0 or later, which may have to read every message in the
-	// range of times. PayloadContains ignores the case of ASCII letters.
+	// For these the server may have to read every message in the range of times. PayloadContains
+	// ignores the case of ASCII letters.
 	Status          string // see MessageDelivery
 	PayloadContains string
 
@@ -120,15 +119,10 @@ func (f MessageFilter) query() url.Values {
 	return q
 }
 
-var errCannotSearch = fmt.Errorf("client: list messages: %w: this server ignores Status and PayloadContains; upgrade it to 0.3.0 or later", errors.ErrUnsupported)
-
 // Messages iterates over an application's messages, newest first. Iteration stops after an error.
 func (c *Client) Messages(ctx context.Context, app string, f MessageFilter) iter.Seq2[Message, error] {
 	return func(yield func(Message, error) bool) {
 		for m, err := range fanOutItems[Message](ctx, c, fanOutPath("/app/%s/msg", app), f.query()) {
-			if err == nil && m.Delivery == nil && (f.Status != "" || f.PayloadContains != "") {
-				m, err = Message{}, errCannotSearch
-			}
 			if !f.WithPayloads {
 				m.Payload = nil // the server's placeholder
 			}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"net/http"
 	"net/url"
-	"slices"
 	"time"
 )
 
@@ -42,9 +41,6 @@ func (c *Client) QueuesOfKey(ctx context.Context, keyID string) (queues []Queue,
 		Warnings []string
 	}
 	err = c.do(ctx, http.MethodGet, "/v1/queues?key_id="+url.QueryEscape(keyID), nil, &list)
-	if slices.ContainsFunc(list.Data, func(q Queue) bool { return q.KeyID != keyID }) {
-		return nil, nil, errKeyFilter
-	}
 	return list.Data, list.Warnings, err
 }
 

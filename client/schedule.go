@@ -8,7 +8,6 @@ import (
 	"iter"
 	"net/http"
 	"net/url"
-	"slices"
 	"strconv"
 	"time"
 
@@ -43,7 +42,7 @@ type ScheduleChange struct {
 type Schedule struct {
 	ID string `json:"id"`
 	ScheduleSpec
-	InWords   string    `json:"in_words,omitempty"` // such as "at 09:00, Monday to Friday, UTC"; servers before 0.4.0 omit it
+	InWords   string    `json:"in_words,omitempty"` // such as "at 09:00, Monday to Friday, UTC"
 	Target    string    `json:"target"`
 	Method    string    `json:"method"`
 	BodyBytes int64     `json:"body_bytes"`
@@ -144,11 +143,7 @@ func (c *Client) SchedulesPage(ctx context.Context, limit int, cursor string) (S
 // SchedulesOfKey is like SchedulesPage for those with an API key, which may be revoked. A short or
 // empty page is not necessarily the last.
 func (c *Client) SchedulesOfKey(ctx context.Context, keyID string, limit int, cursor string) (SchedulePage, error) {
-	page, err := decoded[SchedulePage](ctx, c.do, http.MethodGet, "/v1/schedules"+pageQuery(url.Values{"key_id": {keyID}}, limit, cursor), nil)
-	if slices.ContainsFunc(page.Data, func(s Schedule) bool { return s.KeyID != keyID }) {
-		return SchedulePage{}, errKeyFilter
-	}
-	return page, err
+	return decoded[SchedulePage](ctx, c.do, http.MethodGet, "/v1/schedules"+pageQuery(url.Values{"key_id": {keyID}}, limit, cursor), nil)
 }
 
 // Schedules iterates over the account's schedules. Iteration stops after an error.

@@ -26,7 +26,6 @@ type SearchResult struct {
 	Complete bool        `json:"complete"` // false if the search reached a bound on its work, or could not read a source
 
 	// Searched and NotSearched name where the server has looked and where it could not, for a person.
-	// Both are empty from a server before 0.4.0.
 	Searched    []string `json:"searched"`
 	NotSearched []string `json:"not_searched"`
 

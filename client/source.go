@@ -26,7 +26,6 @@ type Source struct {
 	Accepted   int64   `json:"accepted"` // since the leader's process began
 
 	// PendingKnown is false while it fails or stands by. Any number of requests may then wait.
-	// Release 0.3.0 does not set it.
 	PendingKnown bool `json:"pending_known"`
 }
 

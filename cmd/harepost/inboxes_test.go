@@ -138,9 +138,6 @@ func TestInboxIsAnApplicationForOtherCommands(t *testing.T) {
 	s.run("consumers token Builds-EU pull", exit.OK, "hp_poll_")
 	t.Setenv("HAREPOST_API_KEY", "")
 	s.run("inboxes get Builds-EU --account-id live", exit.OK, "harepost messages list builds --account-id ")
-
-	s.hide("/v1/fan-out/inbox")
-	s.run("apps get Acme-Shop --account-id live", exit.OK, s.app)
 }
 
 func TestConsumerCommandsShowAndMovePositions(t *testing.T) {

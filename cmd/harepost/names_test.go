@@ -31,7 +31,7 @@ type shop struct {
 
 	mu       sync.Mutex
 	requests []string
-	hidden   []string // beginnings of paths that get a 404, as on an older server
+	hidden   []string // beginnings of paths that get a 404, as behind a proxy
 }
 
 // ignoreDisk removes the reporter of a server's node, because this machine's disk may be nearly full.
@@ -258,9 +258,6 @@ func TestOperatorActsOnAnAccountByName(t *testing.T) {
 	s.run("messages send Acme-Shop order.paid -d {}", exit.OK, " --account-id "+s.account)
 	s.run("deliveries list", exit.OK, s.targetURL)
 	s.run("keys list", exit.OK, "hp_live_")
-	s.hide("/v1/fan-out/")
-	s.run("apps get acme", exit.NotFound, "needs a server of 0.3.0")
-	s.run("apps list", exit.NotFound, "needs a server of 0.3.0")
 
 	t.Setenv("HAREPOST_ACCOUNT_ID", "")
 	s.run("apps list", exit.Usage, "--account-id NAME")
@@ -290,8 +287,7 @@ func TestIDOfAnotherKindLeadsOn(t *testing.T) {
 	s.run("deliveries cancel "+s.id("messages send acme order.paid -d {}"), exit.NotFound, "more than one delivery", s.targetURL+"/second")
 	s.run("deliveries cancel nonsense "+delivery, exit.NotFound, `no delivery has the id, message id or event id "nonsense"`, delivery+"  canceled")
 
-	s.hide("/v1/search")
-	s.run("messages get "+s.message, exit.Usage, "give the application before the id")
+	s.run("messages get "+s.message+" --api-key hp_live_wrong", exit.Usage, "give the application before the id")
 }
 
 func TestSendWarnsOfAMessageThatIsProbablyWrong(t *testing.T) {

@@ -282,33 +282,16 @@ func cannedStatus(t *testing.T, responses map[string]string) *shop {
 	return &shop{t: t}
 }
 
-func TestStatusSaysWhatAnOldServerDoesNotShow(t *testing.T) {
-	for _, refusal := range []string{`404 {"error":"no such route"}`, `409 {"error":"upgrade required","detail":"upgrade node n2"}`} {
-		s := cannedStatus(t, map[string]string{"/v1/conditions": refusal, "/metrics": "200 # HELP\nharepost_accepting_sends 1\n"})
-		for _, flags := range []string{"", "--admin-token="} {
-			out := s.run("status "+flags, exit.OK, "endpoints, destinations, dead letters", "cannot tell", "Upgrade a")
-			if strings.Contains(strings.ToLower(out), "nothing is wrong") || strings.Contains(out, "nothing wrong") {
-				t.Errorf("it gives a verdict without the conditions:\n%s", out)
-			}
-			s.run("status --strict "+flags, exit.Failed)
-		}
-		s.run("status", exit.OK, refusal[:3], "1,000 accepted")
+func TestStatusSaysWhatAProxyWithholds(t *testing.T) {
+	s := cannedStatus(t, map[string]string{"/v1/conditions": `404 {"error":"no such route"}`, "/metrics": "200 <html>"})
+	out := s.run("status", exit.OK, "endpoints, destinations, dead letters", "cannot tell", "404", "Let the proxy pass", "withhold /metrics", "1,000 accepted")
+	if strings.Contains(strings.ToLower(out), "nothing is wrong") || strings.Contains(out, "nothing wrong") {
+		t.Errorf("it gives a verdict without the conditions:\n%s", out)
 	}
-	s := cannedStatus(t, map[string]string{"/readyz": `200 {"status":"ready","accepting_sends":false,"detail":"storage is full","outages":[{"detail":"the proxy is down"}]}`})
-	s.run("status", exit.Failed, "does not accept sends: storage is full", "Deliveries wait: the proxy is down")
+	s.run("status --strict", exit.Failed)
 
-	for route, errors := range map[string]map[string]string{
-		"/v1/stats": {
-			`{"pending":0,"totals":{},"cluster":{"node_id":"n1","nodes":[{"node_id":"n2","reachable":false}]}}`: "Node n2 does not respond",
-			`{"pending":0,"totals":{},"disk":{"full":true}}`:                                                    "The disk is full",
-			`{"pending":0,"totals":{},"backups":{"overdue_seconds":7201}}`:                                      "two hours late",
-		},
-		"/metrics": {"#\nharepost_clock_leap_seconds -90\n": "has jumped", "#\nharepost_state_damaged_files 1\n": "damaged files"},
-	} {
-		for response, text := range errors {
-			cannedStatus(t, map[string]string{"/v1/conditions": `404 {"error":"no such route"}`, route: "200 " + response}).run("status", exit.Failed, text)
-		}
-	}
+	s = cannedStatus(t, map[string]string{"/readyz": `200 {"status":"ready","accepting_sends":false,"detail":"storage is full","outages":[{"detail":"the proxy is down"}]}`})
+	s.run("status", exit.Failed, "does not accept sends: storage is full", "Deliveries wait: the proxy is down")
 }
 
 func TestStatusShowsTheKindsOfANewerServer(t *testing.T) {

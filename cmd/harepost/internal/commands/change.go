@@ -23,7 +23,7 @@ type deliveriesRunCmd struct {
 // Run makes the deliveries due.
 func (c *deliveriesRunCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	one, change := api.RunNow, client.Change{Delay: new(time.Duration), KeepRetries: c.KeepRetries}
-	if c.KeepRetries { // an older leader refuses this change, but would ignore the field at the route for running
+	if c.KeepRetries {
 		one = func(ctx context.Context, id string) (client.Delivery, error) { return api.Change(ctx, id, change) }
 	} else if !api.JSON {
 		fmt.Fprintln(sh.Err, "An attempt that fails uses up a planned retry. To try a repair without that, add --keep-retries.")

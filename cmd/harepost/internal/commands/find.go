@@ -109,9 +109,6 @@ func (c *FindCmd) printSearched(w io.Writer, found *client.SearchResult) {
 	}
 	if isNearMiss || len(found.Data) == 0 {
 		printPlaces(w, "Searched:", found.Searched)
-		if len(found.Searched) == 0 {
-			fmt.Fprintln(w, "The server's release searches no keys, labels, trace ids or sources: upgrade it")
-		}
 	}
 }
 

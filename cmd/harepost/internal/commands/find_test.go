@@ -32,7 +32,6 @@ func TestFindListsMatchesAndFailsWithoutOne(t *testing.T) {
 		{"--api-key=k --app=acme --kind=message --limit=1 eu", exit.OK, "msg_1", "More matches"},
 		{"--api-key=k acme 123", exit.OK, "app_1", "Nothing matches exactly"},
 		{"--api-key=k nothing", exit.NotFound, "", "too much to search"},
-		{"--api-key=k nothing", exit.NotFound, "", "release searches no keys"},
 		{"--api-key=k k", exit.OK, "delivery hr_1 - label", "Not searched:\n  the older ones\nTo search older deliveries, repeat this with --cursor hr_0"},
 		{"--api-key=k k --cursor hr_0", exit.NotFound, "", "Searched:\n  ids\n  labels\nNot searched:\n  hashes\n"},
 		{"--api-key=k --json nothing", exit.NotFound, `"data": []`, "--contains"},

@@ -102,7 +102,7 @@ type readiness struct {
 	Error          string // instead of Status, if the server is not ready
 	Detail         string
 	Condition      string // the kind of condition that keeps the server from being ready, if any
-	AcceptingSends *bool  `json:"accepting_sends"` // nil from older servers
+	AcceptingSends *bool  `json:"accepting_sends"` // nil if the server is not ready
 	Outages        []outage
 	Node           struct {
 		ID     string `json:"node_id"` // empty for a standalone server

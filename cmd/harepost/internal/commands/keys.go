@@ -56,17 +56,11 @@ func (c *keysCreateCmd) Run(sh *terminal.Shell, api *remote.Session, parsed *kon
 	if err != nil {
 		return err
 	}
-	if o.Scope == client.ScopeFull {
-		o.Scope = "" // older servers would warn of the field
-	}
 	k, err := api.CreateKeyWith(sh.Ctx, o)
-	if errors.Is(err, errors.ErrUnsupported) {
-		return exit.With(exit.Refused, err)
-	}
 	if err != nil {
 		return c.Explain(err)
 	}
-	hasOptions := o != client.KeyOptions{} || remote.IsGiven(parsed, "scope")
+	hasOptions := o != client.KeyOptions{Scope: client.ScopeFull} || remote.IsGiven(parsed, "scope")
 	return printNewKey(sh, api, "keys", "key", k.Key, k.APIKey, hasOptions)
 }
 
@@ -117,7 +111,7 @@ func findCreators(ctx context.Context, api *remote.Session, keys []client.Key) m
 		for _, e := range page.Data {
 			creators[e.Object.ID] = auditNameText(e.Actor)
 		}
-		if err != nil || page.NextCursor == nil { // a server before 0.3.0 has no trail
+		if err != nil || page.NextCursor == nil {
 			break
 		}
 		f.Cursor = *page.NextCursor

@@ -75,7 +75,7 @@ func printSources(sh *terminal.Shell, page view.Page[client.Source]) {
 }
 
 func pendingText(s *client.Source) string {
-	if s.PendingKnown || s.State == "reading" || s.State == "waiting" { // release 0.3.0 has only the state
+	if s.PendingKnown {
 		return terminal.CountText(s.Pending)
 	}
 	return "unknown"

@@ -80,7 +80,7 @@ type entry struct {
 	isRoot  bool   // the others follow from this condition
 }
 
-// noticesThatWarn are findings, because release 0.3.0 reports them as warnings.
+// noticesThatWarn count as warnings in the findings, so that --strict fails while work is held back.
 var noticesThatWarn = []string{condition.DestinationPaused.Name, condition.QueuePaused.Name, condition.AccountSuspended.Name, condition.DestinationLimited.Name}
 
 // Run checks the server and prints the report.

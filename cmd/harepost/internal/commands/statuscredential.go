@@ -142,8 +142,8 @@ func (s *survey) describeKey(api *remote.Session, c *credential) error {
 		Key         *client.Key
 	}
 	err := api.Get(s.ctx, "/v1/session", &session)
-	// A route that needs the credential explains a refusal better. It also serves for a server before
-	// 0.3.0, whose sessions are only the console's, and for an API key given as the admin token.
+	// A route that needs the credential explains a refusal better. It also serves behind a proxy that
+	// withholds sessions, and for an API key given as the admin token.
 	if isWithheld(err) || err == nil && c.Kind == adminToken && session.Role != "operator" {
 		session.Account, session.Key = nil, nil
 		err = api.Get(s.ctx, map[string]string{apiKey: "/v1/domains", adminToken: "/v1/accounts?limit=1"}[c.Kind], nil)

@@ -99,20 +99,10 @@ func (s *survey) readMetrics(base string, h *http.Client) (hasSources bool) {
 	if err == nil && resp.StatusCode == http.StatusServiceUnavailable && s.ready.Error != "" {
 		return false // a node that waits for its peers has no metrics, and the report has that reason
 	}
-	if err != nil || resp.StatusCode != http.StatusOK || !strings.Contains(page, "\nharepost_") {
+	series := conditionSeries.FindAllStringSubmatch(page, -1)
+	if err != nil || resp.StatusCode != http.StatusOK || len(series) == 0 {
 		s.addWithheld("metrics", "/metrics")
 		return false
-	}
-	series := conditionSeries.FindAllStringSubmatch(page, -1)
-	if len(series) == 0 {
-		s.Unchecked = append(s.Unchecked, "metrics")
-		s.readOldMetrics(page)
-		if !s.listFailed {
-			s.add(entry{
-				finding: finding{condition.Warning, "server", "The node at --url does not count its conditions, so this command cannot tell what is wrong with it.", ""},
-				advice:  "Upgrade a node of release 0.3.0 or older, or use its own `harepost status` until then.",
-			})
-		}
 	}
 	wantsAll := len(s.Credentials) == 0 || s.isOperator && s.accountID == ""
 	for _, m := range series {

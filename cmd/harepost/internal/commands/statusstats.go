@@ -84,15 +84,11 @@ func (s *survey) readStats() error {
 		Totals  statusDay
 		Backups *statusBackups
 		Restore *statusRestore
-		oldStats
 	}
 	if err := s.api.Get(s.ctx, "/v1/stats", &stats); err != nil {
 		return err
 	}
 	s.LastDay, s.Backups, s.Restore = &stats.Totals, stats.Backups, stats.Restore
 	s.LastDay.AccountID, s.LastDay.Pending = s.accountID, stats.Pending
-	if !s.hasList {
-		s.readOldStats(&stats.oldStats)
-	}
 	return nil
 }

@@ -37,7 +37,6 @@ type survey struct {
 	isHarepost    bool      // a response has shown it
 	hasList       bool      // the server has listed its conditions
 	hasTotals     bool      // the metric has stood in for the list, with the leader's kinds
-	listFailed    bool      // the server could not list them, and the report says so
 	isUnavailable bool      // the server could not check a credential, as without a leader
 
 	// The credential that sees most. api is nil without a valid one.
@@ -48,7 +47,7 @@ type survey struct {
 	namesURL bool // suggested commands need the server's URL
 }
 
-// listSubjects are unchecked without the server's list. Scripts know these words from release 0.3.0.
+// listSubjects are unchecked without the server's list.
 var listSubjects = []string{"endpoints", "destinations", "dead letters", "queues", "schedules", "certificates", "sources"}
 
 // run fills the report. It fails only if the flags are wrong or the server does not respond.
@@ -110,17 +109,14 @@ func (s *survey) askServer() {
 	case remote.LacksScope(err):
 		s.reasons = append(s.reasons, "these need a key or token with the scope read")
 	case isWithheld(err):
-		s.listFailed = true
 		s.add(entry{
 			finding: finding{condition.Warning, "server", fmt.Sprintf("The server does not list its conditions, so this command cannot tell what is wrong: %v", err), ""},
-			advice:  "Upgrade a server or leader of release 0.3.0 or older, or use its own `harepost status` until then. A proxy must pass GET /v1/conditions.",
+			advice:  "Let the proxy pass GET /v1/conditions, or give the server's own address in --url.",
 		})
 	case s.ready.Error != "": // addUnreadiness reports the cause
-		s.listFailed = true
 		s.reasons = append(s.reasons, fmt.Sprintf("the conditions could not be read: %v", s.flags.Explain(err)))
 		return
 	default: // the statistics would only wait for the same failure
-		s.listFailed = true
 		s.addError("server", "", "The conditions could not be read: %v", s.flags.Explain(err))
 		return
 	}
@@ -131,8 +127,7 @@ func (s *survey) askServer() {
 	}
 }
 
-// isWithheld reports whether err means that the credential, the server's version or a proxy does not
-// offer a route.
+// isWithheld reports whether err means that the credential or a proxy does not offer a route.
 func isWithheld(err error) bool {
 	refused, ok := errors.AsType[*client.Error](err)
 	return ok && refused.Status < http.StatusInternalServerError && refused.Status != http.StatusTooManyRequests

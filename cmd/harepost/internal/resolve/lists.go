@@ -80,7 +80,7 @@ func readPages[T any](ctx context.Context, get Getter, path string, limit int, d
 const searchLimit = 50
 
 // search returns the hits of a kind, or of all kinds, exact ones first, and whether exact ones may be
-// missing. It fails on a server before 0.3.0, and with a Svix token.
+// missing. It fails with a Svix token.
 func search(ctx context.Context, get Getter, kind, text string) (hits []client.SearchHit, isPartial bool, _ error) {
 	query := url.Values{"q": {text}, "limit": {strconv.Itoa(searchLimit)}}
 	if kind != "" {
@@ -151,9 +151,6 @@ func listApplications(ctx context.Context, r *Resolver, text string) (listing, e
 		return apps, err
 	}
 	inboxes, err := listInboxes(ctx, r, text)
-	if errors.Is(err, client.ErrNotFound) { // release 0.3.0 has none
-		return apps, nil
-	}
 	return listing{append(apps.objects, inboxes.objects...), apps.isPartial || inboxes.isPartial}, err
 }
 
@@ -161,13 +158,13 @@ func listInboxes(ctx context.Context, r *Resolver, _ string) (listing, error) {
 	return readPages(ctx, r.get, "/api/v1/inbox?limit=250", maxPages, describeApplication)
 }
 
-// ErrNoSearch means that the application was left out, and the server cannot find it.
-var ErrNoSearch = errors.New("give the application before the id: finding it needs a valid API key and a server of 0.3.0 or later")
+// ErrNoSearch means that the application was left out, and the credential cannot search for it.
+var ErrNoSearch = errors.New("give the application before the id: finding it needs a valid API key")
 
 // findOwner finds the application of an endpoint, message or delivery.
 func findOwner(ctx context.Context, r *Resolver, id string) (listing, error) {
 	hits, _, err := search(ctx, r.get, "", id)
-	if errors.Is(err, client.ErrNotFound) || errors.Is(err, client.ErrUnauthorized) {
+	if errors.Is(err, client.ErrUnauthorized) {
 		return listing{}, ErrNoSearch
 	} else if err != nil {
 		return listing{}, err

@@ -192,7 +192,7 @@ func (p *accountPlan) compareCredentials(want, has *accountSettings) error {
 	for name, c := range compared(p, "credential", want.credentials, has.credentials) {
 		present, exists := has.credentials[name]
 		given, isGiven := p.secrets.Credentials[name]
-		changes := describeChanges(visiblePart(present, c), visiblePart(c, present))
+		changes := describeChanges(visiblePart(present), visiblePart(c))
 		if changes == "" && (!isGiven || !p.overwrite) {
 			continue
 		}
@@ -209,12 +209,8 @@ func (p *accountPlan) compareCredentials(want, has *accountSettings) error {
 	return nil
 }
 
-// visiblePart returns the fields of a credential that are the same in a copy, to compare them with other.
-func visiblePart(c, other client.Credential) map[string]any {
-	if c.OAuth != nil && other.OAuth != nil && other.OAuth.Assertions == nil { // release 0.3.0 does not show them
-		c.OAuth = new(*c.OAuth)
-		c.OAuth.Assertions = nil
-	}
+// visiblePart returns the fields of a credential that are the same in a copy.
+func visiblePart(c client.Credential) map[string]any {
 	part := map[string]any{"origins": c.Origins, "oauth": c.OAuth}
 	if c.MTLS != nil {
 		part["certificates"], part["ca"] = c.MTLS.Certificates, c.MTLS.CA

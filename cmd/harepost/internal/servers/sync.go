@@ -205,8 +205,6 @@ func (p *accountPlan) apply(ctx context.Context) error {
 		switch err := d.apply(ctx, a); {
 		case err == nil:
 			d.Done = true
-		case svixapi.HasStatus(err, http.StatusMethodNotAllowed):
-			d.Error, isWhole = "the server's release cannot set this: upgrade it", false
 		case svixapi.HasStatus(err, http.StatusBadRequest, http.StatusConflict, http.StatusRequestEntityTooLarge, http.StatusUnprocessableEntity):
 			d.Error, isWhole = err.Error(), false
 		default:

@@ -25,7 +25,7 @@ type Transformation struct {
 	Variables map[string]string `json:"variables"`
 	Hidden    bool              `json:"hidden,omitempty"` // the caller may not read Code and Variables
 
-	// Only Harepost records the author, from release 0.4.0 on.
+	// Only Harepost records the author.
 	ByCustomer   *bool    `json:"byCustomer,omitempty"`
 	Capabilities []string `json:"capabilities,omitzero"` // of that customer
 }

@@ -2,7 +2,6 @@ package svixcmd
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -10,7 +9,6 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"github.com/harepost/harepost/client"
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/cmd/harepost/internal/flagvalue"
 	"github.com/harepost/harepost/cmd/harepost/internal/remote"
@@ -215,7 +213,7 @@ func (m messageArgs) printReceipts(sh *terminal.Shell, api *remote.Session) erro
 			}
 		}
 	}
-	if err := api.Get(sh.Ctx, m.messageRoute().Sub("/consumer").Path, &list); err != nil && !errors.Is(err, client.ErrNotFound) { // release 0.3.0 has none
+	if err := api.Get(sh.Ctx, m.messageRoute().Sub("/consumer").Path, &list); err != nil {
 		return api.Explain(err)
 	}
 	for _, e := range list.Data {

@@ -3,7 +3,6 @@ package svixcmd
 import (
 	"cmp"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"iter"
 	"maps"
@@ -36,9 +35,8 @@ type listing[T any] struct {
 	route  remote.Route
 	filter url.Values
 
-	first  func(*terminal.Shell, T)              // if not nil, prints more of the first item below a single page
-	isScan bool                                  // the filter makes each page a bounded scan
-	edit   func(json.RawMessage) json.RawMessage // if not nil, changes each item as it arrives
+	first func(*terminal.Shell, T)              // if not nil, prints more of the first item below a single page
+	edit  func(json.RawMessage) json.RawMessage // if not nil, changes each item as it arrives
 }
 
 // maxScanned is the number of messages after which a search without --all reports what it has.
@@ -82,8 +80,6 @@ func (l listing[T]) print(sh *terminal.Shell, api *remote.Session, flags listFla
 	return nil
 }
 
-var errNoScan = errors.New("the server cannot select messages by status or payload: upgrade it to 0.3.0")
-
 // pages is svixapi.Pages with explained errors. The Scanned of a page includes the earlier ones.
 func (l listing[T]) pages(sh *terminal.Shell, api *remote.Session, query url.Values, limit int) iter.Seq2[rawPage, error] {
 	return func(yield func(rawPage, error) bool) {
@@ -94,8 +90,6 @@ func (l listing[T]) pages(sh *terminal.Shell, api *remote.Session, query url.Val
 			} else if page.Scanned != nil {
 				scanned += page.Scanned.Messages
 				page.Scanned.Messages = scanned
-			} else if l.isScan {
-				err = errNoScan
 			}
 			for i := 0; l.edit != nil && i < len(page.Data); i++ {
 				page.Data[i] = l.edit(page.Data[i])

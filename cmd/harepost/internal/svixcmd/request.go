@@ -1,15 +1,12 @@
 package svixcmd
 
 import (
-	"bytes"
-	"errors"
 	"fmt"
 	"net/http"
 	"strings"
 
 	"github.com/alecthomas/kong"
 
-	"github.com/harepost/harepost/client"
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/cmd/harepost/internal/remote"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
@@ -27,11 +24,7 @@ type apiFlags struct {
 // AroundRun implements cmdline.Wrapper.
 func (f *apiFlags) AroundRun(sh *terminal.Shell, parsed *kong.Context, run func() error) error {
 	f.URL = withoutRoot(f.URL)
-	err := f.AccountFlags.AroundRun(sh, parsed, run)
-	if refused, ok := errors.AsType[*client.Error](err); ok && f.AccountID != "" && refused.Status == http.StatusNotFound && !bytes.Contains(refused.Body, []byte(`"code"`)) {
-		return fmt.Errorf("%w (with --account-id, this command needs a server of 0.3.0 or later)", err) // the route itself is unknown
-	}
-	return err
+	return f.AccountFlags.AroundRun(sh, parsed, run)
 }
 
 // withoutRoot returns a server's URL without /api/v1.

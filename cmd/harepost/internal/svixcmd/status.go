@@ -118,9 +118,6 @@ const maxShownEndpoints = 10
 
 // printStatus prints the status of a message, and then its status at its first endpoints.
 func (m messageArgs) printStatus(sh *terminal.Shell, api *remote.Session, d *client.MessageDelivery) error {
-	if d == nil { // the server runs release 0.2.0
-		return nil
-	}
 	var page svixapi.Page[progress]
 	route := m.progressRoute(maxShownEndpoints)
 	if err := api.Call(sh.Ctx, http.MethodGet, route, nil, &page); err != nil {

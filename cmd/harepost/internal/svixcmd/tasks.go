@@ -7,7 +7,6 @@ import (
 	"net/url"
 	"time"
 
-	"github.com/harepost/harepost/client"
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/cmd/harepost/internal/remote"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
@@ -22,16 +21,13 @@ const taskHelp = ` It runs as a job on the server: follow or cancel it with "har
 type task struct {
 	ID   string `json:"id"`
 	Data struct {
-		JobID string `json:"jobId"` // empty while a node runs release 0.2.0
+		JobID string `json:"jobId"`
 	} `json:"data"`
 }
 
-// hasJob reports whether the command line can follow a task. "jobs" calls /v1, which takes no JWT.
-func (a appArgs) hasJob(t task) bool { return t.Data.JobID != "" && !a.HasSvixToken() }
-
-// printJobHint prints how to follow a task, if the command line can.
+// printJobHint prints how to follow a task, if the command line can: "jobs" calls /v1, which takes no JWT.
 func (a appArgs) printJobHint(sh *terminal.Shell, t task) {
-	if a.hasJob(t) {
+	if !a.HasSvixToken() {
 		fmt.Fprintln(sh.Out, "The job has started. To follow it:", a.command("jobs watch", t.Data.JobID))
 	}
 }
@@ -76,12 +72,6 @@ type Count struct {
 
 // countTask prints how many messages a task would send. The server counts them in parts.
 func countTask(sh *terminal.Shell, api *remote.Session, route remote.Route, body fields) error {
-	// Release 0.2.0 lacks this list. It would ignore dry_run, and start the task.
-	if err := api.Call(sh.Ctx, http.MethodGet, svixRoute("/background-task?limit=0"), nil, nil); errors.Is(err, client.ErrNotFound) {
-		return errors.New("the server has no dry runs: upgrade it to 0.3.0")
-	} else if err != nil {
-		return err
-	}
 	var sum Count
 	for query := (url.Values{"dry_run": {"true"}}); !sum.Exact; {
 		var part Count

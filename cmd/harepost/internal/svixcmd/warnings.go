@@ -33,7 +33,7 @@ func (a appArgs) checkAccepted(sh *terminal.Shell, api *remote.Session, m client
 	}
 	var stored struct {
 		ID       string
-		Delivery struct{ Status string } // a server before 0.3.0 has none
+		Delivery struct{ Status string }
 	}
 	_ = api.Get(sh.Ctx, messageArgs{a, ref(m.ID)}.messageRoute().Path+"?with_content=false&with_status=true", &stored)
 	reason := map[string]string{"unmatched": "no endpoint subscribes to it", "skipped": "every endpoint that subscribes to it is disabled"}[stored.Delivery.Status]

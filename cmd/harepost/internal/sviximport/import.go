@@ -175,8 +175,6 @@ func (im *importer) put(ctx context.Context, s Subject, path string, object any)
 		path = "/dry-run" + path
 	}
 	switch _, err = im.Destination.Do(ctx, http.MethodPut, path, object, nil); {
-	case im.DryRun && isAbsent(err): // release 0.2.0
-		im.reportUnchecked("the destination is too old to check what it would refuse", "upgrade Harepost, and run this again")
 	case isRefusal(err):
 		im.fail(s, refused, err)
 		return false, nil

@@ -123,11 +123,8 @@ func (m *mover) setMovedTo(ctx context.Context, server Server, to string) error 
 	if to != "" {
 		change["movedTo"] = to
 	}
-	var app svixapi.App
-	if _, err := server.FanOut.Do(ctx, http.MethodPatch, m.path, change, &app); err != nil || app.MovedTo == to {
-		return err
-	}
-	return errors.New("this server cannot move applications: upgrade it to 0.4.0 or later")
+	_, err := server.FanOut.Do(ctx, http.MethodPatch, m.path, change, nil)
+	return err
 }
 
 // refuse makes the old server refuse new messages. A later run repeats the request, because only its

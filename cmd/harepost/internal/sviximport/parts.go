@@ -202,9 +202,7 @@ func (im *importer) writeParts(ctx context.Context, s Subject, parts []part) (re
 			method = http.MethodPatch
 		}
 		switch _, err := im.Destination.Do(ctx, method, path, p.body, nil); {
-		case isAbsent(err):
-			p.refusal = fmt.Errorf("%w; the server may need an upgrade", err)
-		case isRefusal(err):
+		case isAbsent(err), isRefusal(err):
 			p.refusal = err
 		case err != nil:
 			return nil, fmt.Errorf("%s %s: %w", method, path, err)

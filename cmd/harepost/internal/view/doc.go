@@ -11,6 +11,5 @@
 // With --json it prints the response as it came, including the fields that the view does not know.
 //
 // A command calls package client instead where that does more than send a request: where it waits,
-// encodes a filter, or checks that an older server has not ignored a field. It then passes the
-// result to [View.Print] or [View.PrintList].
+// or encodes a filter. It then passes the result to [View.Print] or [View.PrintList].
 package view
