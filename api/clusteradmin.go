@@ -126,7 +126,7 @@ type clusterJSON struct {
 	// When that snapshot was taken
 	SnapshotAt *time.Time `json:"snapshot_at"`
 	// How many nodes may fail now without stopping the cluster. Only the leader knows it; null on other nodes.
-	Tolerance *int `json:"failure_tolerance" schema:"minimum: 0, maximum: 64, optional: true"`
+	Tolerance *int `json:"failure_tolerance" schema:"minimum: 0, maximum: 64"`
 	// The members, sorted by id
 	Nodes []memberJSON `json:"nodes" schema:"maxItems: 64"`
 }
@@ -155,7 +155,7 @@ type memberJSON struct {
 	// The node's Harepost version; null if unknown
 	Version *string `json:"version" schema:"maxLength: 128"`
 	// The release of the node's time zone rules; null if unknown
-	ZoneRules *string `json:"zone_rules" schema:"maxLength: 16, optional: true"`
+	ZoneRules *string `json:"zone_rules" schema:"maxLength: 16"`
 	// Whether the node counts towards a majority. A joining node becomes a voter once it has caught up.
 	Voter bool `json:"voter"`
 	// Whether the node has responded recently.

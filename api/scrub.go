@@ -137,8 +137,6 @@ func (s *Server) scrubRemotely(node string, req *fasthttp.Request) (n nodeScrub)
 	err := s.o.Cluster.Ask(ctx, node, req, &resp)
 	switch status := resp.StatusCode(); {
 	case err != nil:
-	case status == fasthttp.StatusNotFound:
-		err = errors.New("the node runs a release that cannot scrub: upgrade it")
 	case status != fasthttp.StatusOK:
 		err = fmt.Errorf("the node responded with status %d: see its log, and check that it has the same admin token", status)
 	default:

@@ -25,16 +25,16 @@ type deliveryHead struct {
 	// HTTP status of the last attempt; null before the first attempt or if there was no response.
 	LastStatus *int `json:"last_status" schema:"minimum: 1, maximum: 999"`
 	// Error code of the last attempt; null if it succeeded, and before the first attempt.
-	Cause *string `json:"cause" schema:"pattern: '^[a-z_]{1,64}$', optional: true"`
+	Cause *string `json:"cause" schema:"pattern: '^[a-z_]{1,64}$'"`
 	// scheme://host:port, or flow: followed by the flow key
-	Destination string `json:"destination" schema:"pattern: $Destination, optional: true"`
+	Destination string `json:"destination" schema:"pattern: $Destination"`
 	// The send's idempotency key, or null.
 	IdempotencyKey *string `json:"idempotency_key" schema:"maxLength: 255"`
 	// When the send was accepted
 	CreatedAt time.Time `json:"created_at"`
 	// When the delivery last changed
 	UpdatedAt time.Time `json:"updated_at"`
-	// The API key that made it, or its message, schedule or source; absent if no key did, and for work from before 0.4.0
+	// The API key that made it, or its message, schedule or source; absent if no key is recorded
 	KeyID string `json:"key_id,omitzero" schema:"pattern: $MakerID"`
 	ownerJSON
 	// The message that it carries; absent for a send
@@ -64,7 +64,7 @@ type listedDeliveryJSON struct {
 	// The number of attempts so far.
 	Attempts int `json:"attempts" schema:"minimum: 0, maximum: 65536"`
 	// When the next attempt is due; null if the delivery has finished.
-	NextAttemptAt *time.Time `json:"next_attempt_at" schema:"optional: true"`
+	NextAttemptAt *time.Time `json:"next_attempt_at"`
 	// Only for a callback: the delivery that it reports
 	CallbackOf string `json:"callback_of,omitzero" schema:"pattern: $DeliveryID, examples: [hr_06k3v9d0g1h2j3k4m5n6p7q8r8]"`
 }

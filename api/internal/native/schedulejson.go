@@ -62,7 +62,7 @@ type runJSON struct {
 	// The planned time; of the first, if there are several
 	PlannedAt time.Time `json:"planned_at"`
 	// The same in the schedule's time zone, as RFC 3339
-	Local string `json:"planned_local" schema:"maxLength: 25, optional: true"`
+	Local string `json:"planned_local" schema:"maxLength: 25"`
 	// What became of it
 	Outcome string `json:"outcome" schema:"enum: [made, skipped, missed]"`
 	// The number of runs; 1 if it was made

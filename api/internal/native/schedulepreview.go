@@ -21,9 +21,9 @@ const (
 )
 
 type previewJSON struct {
-	Zone     string          `json:"timezone" schema:"maxLength: 65"`                   // The time zone that applies
-	Words    string          `json:"in_words" schema:"maxLength: 8192, optional: true"` // Its times in English, for people to read
-	NextRuns []localTimeJSON `json:"next_runs" schema:"maxItems: 100"`                  // The times, earliest first
+	Zone     string          `json:"timezone" schema:"maxLength: 65"`   // The time zone that applies
+	Words    string          `json:"in_words" schema:"maxLength: 8192"` // Its times in English, for people to read
+	NextRuns []localTimeJSON `json:"next_runs" schema:"maxItems: 100"`  // The times, earliest first
 }
 
 // previewSchedule handles GET /v1/schedule-preview.

@@ -17,7 +17,8 @@
 //
 // The keyword "optional" overrides whether a field is required. A field that a release adds to an
 // existing response needs "optional: true", because during an upgrade the response may come from a
-// leader that still runs the earlier release.
+// leader that still runs the last release. The next release removes the mark, unless the response is
+// stored for an idempotency key, as an endpoint's is.
 //
 // The third input is a hand-written source file, v1.yaml or svix.yaml. It provides the prose,
 // parameters, errors, request bodies and examples. It is an OpenAPI document without paths, and may use

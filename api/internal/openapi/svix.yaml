@@ -135,7 +135,7 @@ components:
     DryRun:
       name: dry_run
       in: query
-      description: Only count the messages, also for a disabled endpoint. Release 0.2.0 ignores this, and starts a recovery.
+      description: Only count the messages, also for a disabled endpoint.
       schema: {type: boolean, default: false}
       example: true
     DryRunIterator:
@@ -952,7 +952,7 @@ components:
       examples: [{eventType: svix.ping}]
     Attempt:
       x-go: messages.attemptJSON
-      description: One request to an endpoint, or the record that a message was not sent. The fields from attempt on are absent if 0.2.0 has stored it, or if a request has canceled the delivery.
+      description: One request to an endpoint, or the record that a message was not sent. The fields from attempt on are absent if they were not stored, or if a request has canceled the delivery.
       properties:
         status: {enum: [0, 2, 4], description: "0: success. 2: fail. 4: canceled by the endpoint's script."}
         statusText: {enum: [success, fail, canceled], description: The status as a word}
@@ -998,7 +998,7 @@ components:
       examples: [{count: 60, expired: 0, exact: true, iterator: null, until: null}]
     Recovery:
       x-go: tasks.taskJSON
-      description: A task. While a node of the cluster runs 0.2.0, a recovery has no data and cannot be looked up.
+      description: A task
       examples: [{id: qtask_371bcYp4X4mq1XUsH5MbXDGinue, status: running, task: endpoint.recover, updatedAt: '2026-01-31T12:00:00Z'}]
     Task:
       type: object

@@ -178,7 +178,7 @@ func begin(c *web.Call) (done bool, err error) {
 		return true, errNoRoute
 	}
 	c.ForwardScheme()
-	// From here on the token is in its usual place, also for a leader of an older release.
+	// From here on the token is in its usual place.
 	if h := &c.HTTP.Request.Header; len(h.Peek(headerToken)) > 0 {
 		h.Set(fasthttp.HeaderAuthorization, "Bearer "+string(h.Peek(headerToken)))
 		h.Del(headerToken)

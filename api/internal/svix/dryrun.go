@@ -10,8 +10,7 @@ import (
 	"github.com/harepost/harepost/internal/dryrun"
 )
 
-// dryRunRoutes returns the routes that check the requests of an import, and store nothing. They have
-// paths of their own, because an older server would ignore a parameter and store the object.
+// dryRunRoutes returns the routes that check the requests of an import, and store nothing.
 func dryRunRoutes() []rest.Route {
 	return []rest.Route{
 		{Method: "PUT", Path: "/dry-run/event-type/{name}", Access: rest.Organization, Scope: web.Full, Handler: dry(replaceEventType), Doc: web.Doc{

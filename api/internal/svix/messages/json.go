@@ -97,7 +97,7 @@ func showProgress(s fanout.Status, p *fanout.Progress) progressJSON {
 type summaryJSON struct {
 	Status fanout.Outcome `json:"status" schema:"$ref: DeliveryStatus"`
 	Counts countsJSON     `json:"counts"`
-	// False if 0.2.0 accepted the message, which did not store the skipped endpoints, or if retention has dropped its attempts
+	// False if the skipped endpoints were not stored with the message, or if retention has dropped its attempts
 	Exact bool `json:"exact"`
 	// When its earliest planned attempt is due
 	NextAttempt rest.Time `json:"nextAttemptAt" schema:"$ref: OptionalTime"`
