@@ -37,6 +37,8 @@ func (b *batch) run(ctx context.Context) {
 	e, spans := b.engine, b.beginTraces()
 	if err := errors.Join(e.Ready(), e.admit(b.account)); err != nil {
 		b.refuse(err)
+	} else if b.isWhole {
+		b.acceptWhole(ctx)
 	} else {
 		b.takeTokens()
 		b.checkTargets(ctx)
@@ -59,6 +61,7 @@ type batch struct {
 	results []SendResult
 	now     time.Time
 	wrap    func(i int, cmd []byte) []byte // if set, returns the command to commit in place of cmd
+	isWhole bool                           // see SendWholeBatch
 
 	lookupWait  time.Duration // for all DNS lookups; 0: checkWait; negative: none is made
 	lookupsLate bool          // set by run if that was too short
@@ -195,8 +198,10 @@ func (b *batch) checkHosts(ctx context.Context, field string, targetOf func(*Sen
 				}
 				nameField(err, field)
 				for _, i := range sends {
-					b.engine.core.Metrics.CountRefusal(meter.RefusedTarget)
 					b.results[i].Err = err
+				}
+				if !b.isWhole {
+					b.engine.core.Metrics.CountRefusals(meter.RefusedTarget, len(sends))
 				}
 			}
 		})

@@ -47,6 +47,7 @@ func (b *batch) limitFlows(ctx context.Context) {
 	c := b.engine.destinations.NewFlowChanges(b.account, b.term)
 	// The batch's flows look idle until its sends are accepted.
 	b.eachUndecided(func(_ int, s *Send) { c.Keep(&s.Flow) })
+	hasFailed := false
 	b.eachUndecided(func(i int, s *Send) {
 		if !destinations.HasLimits(&s.Flow) {
 			return
@@ -55,10 +56,12 @@ func (b *batch) limitFlows(ctx context.Context) {
 		if err == nil && !duplicate {
 			err = c.Add(&s.Flow)
 		}
-		b.results[i].Err = err
+		b.results[i].Err, hasFailed = err, hasFailed || err != nil
 	})
 	defer c.Close()
-	if err := c.Commit(ctx); err != nil {
+	if b.isWhole && hasFailed {
+		b.refuse(ErrBatchRefused)
+	} else if err := c.Commit(ctx); err != nil {
 		b.refuse(err)
 	}
 }

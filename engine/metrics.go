@@ -93,6 +93,10 @@ func (e *Engine) WriteMetrics(w io.Writer) {
 	e.queues.WriteMetrics(w)
 }
 
+// CountInvalid counts sends that were refused for what they ask. The engine itself counts those that it
+// refuses for their target, a suspension, a rate limit, overload or storage.
+func (e *Engine) CountInvalid(sends int) { e.core.Metrics.CountRefusals(meter.RefusedInvalid, sends) }
+
 // countOverload counts a refused send if err is ErrOverloaded or ErrStorageFull.
 func (e *Engine) countOverload(err error) {
 	switch {

@@ -19,7 +19,7 @@ type Metrics struct {
 
 	Accepted   *metrics.Counter
 	Duplicates *metrics.Counter
-	refusals   [RefusedStorage + 1]*metrics.Counter
+	refusals   [RefusedInvalid + 1]*metrics.Counter
 	attempts   [delivery.OutcomeRejected + 1]*metrics.Counter
 	finished   [delivery.Canceled + 1]*metrics.Counter
 	control    [job.Change + 1]struct{ changed, skipped *metrics.Counter }
@@ -61,6 +61,7 @@ const (
 	RefusedSuspended
 	RefusedOverload
 	RefusedStorage
+	RefusedInvalid
 )
 
 // DropReason is the reason why retention dropped data.
@@ -132,7 +133,7 @@ func New() *Metrics {
 		newConns:     set.NewCounter(`harepost_attempt_connections_total{connection="new"}`),
 		resent:       set.NewCounter("harepost_requests_resent_total"),
 	}
-	for r, word := range [...]string{RefusedRate: "rate_limit", RefusedTarget: "target", RefusedSuspended: "suspended", RefusedOverload: "overload", RefusedStorage: "storage"} {
+	for r, word := range [...]string{RefusedRate: "rate_limit", RefusedTarget: "target", RefusedSuspended: "suspended", RefusedOverload: "overload", RefusedStorage: "storage", RefusedInvalid: "invalid"} {
 		m.refusals[r] = set.NewCounter(fmt.Sprintf(`harepost_sends_refused_total{reason=%q}`, word))
 	}
 	for o := delivery.OutcomeDelivered; o <= delivery.OutcomeRejected; o++ {
@@ -160,6 +161,9 @@ func (m *Metrics) CountOverBudget(p BudgetPart) { m.overBudget[p].Inc() }
 
 // CountRefusal counts a refused send.
 func (m *Metrics) CountRefusal(r Refusal) { m.refusals[r].Inc() }
+
+// CountRefusals counts n refused sends.
+func (m *Metrics) CountRefusals(r Refusal, n int) { m.refusals[r].Add(n) }
 
 // CountControl counts the deliveries affected by a replay, a cancellation, a purge or a change.
 func (m *Metrics) CountControl(k job.Kind, changed, skipped int) {
