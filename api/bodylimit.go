@@ -93,6 +93,11 @@ func (cs *connServer) bodyLimitOf(h *fasthttp.RequestHeader) (limit web.BodyLimi
 	if d.LimitBody == nil {
 		return limit, nil
 	}
+	if m.Resource != nil {
+		if r := m.Resource.Route(h.Method()); r != nil && r.Scope == web.Send {
+			cs.head.sendRoute = r
+		}
+	}
 	return d.LimitBody(m.Resource, h, u)
 }
 

@@ -39,6 +39,8 @@ type requestHead struct {
 	refusal  *problem.Problem        // the error for exceeding the limit, if its size is not the reason
 	kept     *fasthttp.RequestHeader // a copy, for web.BodyLimit.KeepsHead
 	timeout  time.Duration           // for reading the body, or a long head; 0 means Options.ReadTimeout
+
+	sendRoute *web.Route // the route of a large body, if it accepts sends or messages
 }
 
 // newConnServer configures fasthttp, which has no timeouts by default.

@@ -34,7 +34,7 @@ func (s *Server) newRouter() (*web.Router, error) {
 		Env: s.env, Sends: s.sends, Sources: s.sources, SignIns: session.NewLimiter(), BatchSends: s.o.BatchSends,
 		OpenSignup: s.o.OpenSignup, TrustedAccounts: s.o.TrustedAccounts, Console: !s.o.Console.Disabled,
 	}
-	s.v2 = &qstash.API{Env: s.env, Sends: s.sends, BatchSends: s.o.BatchSends}
+	v2 := &qstash.API{Env: s.env, Sends: s.sends, BatchSends: s.o.BatchSends}
 	return web.NewRouter(own.Dialect(s.routes(own, fanOut)...), fanOut.Dialect(), fanOut.Mirror(own), fanOut.Ingest(),
-		s.v2.Dialect(), s.inboxes.Dialect(), site.Dialect()), nil
+		v2.Dialect(), s.inboxes.Dialect(), site.Dialect()), nil
 }

@@ -297,7 +297,7 @@ func (o *qstashObserver) change() {
 			`{"destination":"group","headers":{"Upstash-Delay":"1h","Upstash-Deduplication-Id":"b"}},{"destination":"{url}","headers":{"Upstash-Delay":"1h"}}]`)
 	}
 	_, refused := o.try("POST /v2/batch", qstashRequest{body: `[{"destination":"unknown"},{"destination":"{url}","headers":{"Upstash-Delay":"1h"}}]`})
-	o.samples.Add("POST /v2/batch refused", refused.([]any)[:1])
+	o.samples.Add("POST /v2/batch refused", refused)
 
 	for _, route := range []string{
 		"POST /v2/keys/rotate", "POST /v2/queues/{queue}/pause", "POST /v2/queues/{queue}/resume",

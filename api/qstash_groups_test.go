@@ -87,11 +87,11 @@ func TestMessageToAGroupReachesEachEndpoint(t *testing.T) {
 	}
 }
 
-func TestBatchRefusesOnlyItsBadMessages(t *testing.T) {
+func TestBatchHasMessagesToURLsGroupsAndQueues(t *testing.T) {
 	t.Parallel()
-	s := startServer(t, Options{Dev: true, BatchSends: 8, RequestBytes: 20_000}, nil)
+	s := startServer(t, Options{Dev: true, BatchSends: 8}, nil)
 	key := s.account()
-	const url, unverified = "http://127.0.0.1:9999/", "https://a.example.com/"
+	url, unverified := startReceiver(t, 200).url+"/", "https://a.example.com/"
 	trust := func(on bool) {
 		a, err := s.engine.AuthenticateKey([]byte(key))
 		must.NoError(t, err)
@@ -99,7 +99,7 @@ func TestBatchRefusesOnlyItsBadMessages(t *testing.T) {
 		must.NoError(t, err)
 	}
 	trust(true)
-	s.do("POST", "/v2/topics/g/endpoints", key, `{"endpoints":[{"url":"`+url+`"},{"url":"`+unverified+`"}]}`).want(200)
+	s.do("POST", "/v2/topics/g/endpoints", key, `{"endpoints":[{"url":"`+url+`"},{"url":"`+url+`2"}]}`).want(200)
 	s.do("POST", "/v2/topics/bad/endpoints", key, `{"endpoints":[{"url":"`+unverified+`"}]}`).want(200)
 	trust(false)
 	s.do("POST", "/v2/publish/bad", key, "").refused(403, "not verified")
@@ -108,15 +108,14 @@ func TestBatchRefusesOnlyItsBadMessages(t *testing.T) {
 	ids := s.do("POST", "/v2/batch", key, "["+strings.Join([]string{
 		to(url, `,"body":"a\nb","headers":{"upstash-delay":"1h","upstash-forward-x-tenant":"\u00e9","content-type":"text/plain"}`),
 		to("g", later), to(url, later+`,"queue":"q"`),
-		to("missing", ""), to(url, `,"headers":{"Upstash-Retries":"x"}`), to(url, `,"queue":"a b"`), to(url, `,"body":"`+strings.Repeat("x", 20_001)+`"`), "1",
-	}, ",")+"]").wantMessages(200, `[{"messageId":"ID"},[{"messageId":"ID","url":"`+url+`"},{"error":"…not verified…","url":"`+unverified+`"}],{"messageId":"ID"},`+
-		`{"error":"URL group…"},{"error":"invalid Upstash-Retries…"},{"error":"invalid queue…"},{"error":"…--max-request-bytes)"},{"error":"invalid batch[7]…"}]`)
+	}, ",")+"]").wantMessages(200, `[{"messageId":"ID"},[{"messageId":"ID","url":"`+url+`"},{"messageId":"ID","url":"`+url+`2"}],{"messageId":"ID"}]`)
 	if d := s.stored(key, ids[0]); fmt.Sprint(string(d.Body), d.Headers, d.QStash.CallerIP) != "a\nb[{X-Tenant é} {Content-Type text/plain}]127.0.0.1" {
 		t.Errorf("%+v", d)
 	}
-	if d := s.stored(key, ids[2]); d.Queue != "q" {
+	if d := s.stored(key, ids[3]); d.Queue != "q" {
 		t.Errorf("%+v", d)
 	}
 	s.do("POST", "/v2/batch", key, "["+strings.Repeat(to("g", "")+",", 4)+to("g", "")+"]").refused(413, "--max-batch-sends")
+	s.publishBatch(key, to("g", later), to("bad", later)).refused(400, "batch[1]", "not verified")
 	s.do("POST", "/v2/batch", key, "[]").wantMessages(200, "[]")
 }

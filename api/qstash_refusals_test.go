@@ -2,87 +2,107 @@ package api
 
 import (
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/test/harnesstest"
 	"github.com/harepost/harepost/test/must"
+	"github.com/harepost/harepost/transport"
 )
 
-// Items of a batch.
+// Bad items of a batch.
 const (
-	acceptedItem   = `{"destination":"http://127.0.0.1:9999/","headers":{"Upstash-Delay":"1h"}}`
 	invalidItem    = `{"destination":"shop.example/?token=s3cret"}`
 	unverifiedItem = `{"destination":"https://a.example.com/?token=s3cret"}`
 )
+
+// delayedItem returns a valid item of a batch.
+func delayedItem(url string) string {
+	return `{"destination":"` + url + `","headers":{"Upstash-Delay":"1h"}}`
+}
 
 func (s *testServer) publishBatch(key string, items ...string) *response {
 	s.t.Helper()
 	return s.do("POST", "/v2/batch", key, "["+strings.Join(items, ",")+"]")
 }
 
-func TestBatchOfWhichNothingIsAcceptedFails(t *testing.T) {
+func TestOneBadMessageRefusesTheWholeBatch(t *testing.T) {
+	t.Parallel()
+	s := startServer(t, Options{Dev: true, RequestBytes: 20_000}, nil)
+	key := s.account()
+	to := `{"destination":"` + startReceiver(t, 200).url + `",`
+	good := to + `"queue":"q","headers":{"Upstash-Delay":"1h","Upstash-Flow-Control-Key":"f","Upstash-Flow-Control-Value":"rate=1"}}`
+	for item, reason := range map[string]string{
+		invalidItem:                 "must begin with https://",
+		unverifiedItem:              "Verify a.example.com",
+		`{"destination":"missing"}`: "URL group",
+		"1":                         "invalid batch[1]",
+		to + `"queue":"a b"}`:       "invalid queue",
+		to + `"headers":{"Upstash-Retries":"x"}}`:                       "invalid Upstash-Retries",
+		to + `"headers":{"Upstash-Callback":"https://b.example.com/"}}`: "callback: Verify b.example.com",
+		to + `"body":"` + strings.Repeat("x", 20_001) + `"}`:            "--max-request-bytes",
+	} {
+		s.publishBatch(key, good, item, good).refused(400, "no message of the batch was accepted: batch[1]: ", reason)
+	}
+	stored := func() (kinds []string) {
+		for _, path := range []string{"/v2/logs", "/v2/queues", "/v2/flowControl"} {
+			if strings.Contains(s.do("GET", path, key, "").body, "[{") {
+				kinds = append(kinds, path)
+			}
+		}
+		return kinds
+	}
+	must.Equal(t, "the lists with an item", len(stored()), 0)
+	s.publishBatch(key, good).wantMessages(200, `[{"messageId":"ID"}]`)
+	must.Equal(t, "the lists with an item after a good batch", len(stored()), 3)
+}
+
+func TestBlockedAddressRefusesTheWholeBatch(t *testing.T) {
+	t.Parallel()
+	publicOnly, err := transport.New(transport.Options{Resolver: harnesstest.NameServer(t).Addr()})
+	must.NoError(t, err)
+	t.Cleanup(publicOnly.Close)
+	s := startServer(t, Options{}, func(o *engine.Options) { o.Transport = publicOnly })
+	key, unresolved := s.trustedKey(), delayedItem("https://a.example.com/")
+	s.publishBatch(key, unresolved, delayedItem(startReceiver(t, 200).url)).refused(400, "batch[1]", "not allowed")
+	s.publishBatch(key, unresolved).wantMessages(200, `[{"messageId":"ID"}]`)
+}
+
+func TestBatchOverTheRateLimitIsAWarningIfItSucceeds(t *testing.T) {
 	t.Parallel()
 	now := time.Now()
 	s := startServer(t, Options{Dev: true}, func(o *engine.Options) {
 		o.RatePerMinute, o.Now, o.Elapsed = 1, func() time.Time { return now }, func() time.Duration { return 0 }
 	})
-	key := s.account()
-	for item, reason := range map[string]string{
-		invalidItem: "must begin with https://", unverifiedItem: "Verify a.example.com", `{"destination":"missing"}`: "URL group", "1": "invalid batch[0]",
-	} {
-		s.publishBatch(key, item, invalidItem).refused(400, "no message of the batch was accepted: batch[0]: ", reason)
-	}
-	key = s.account()
-	s.publishBatch(key, acceptedItem).wantMessages(200, `[{"messageId":"ID"}]`)
-	s.publishBatch(key, invalidItem, unverifiedItem, acceptedItem).refused(429, "rate limit")
-	must.Equal(t, "the conditions", s.kindsAt("/v1/conditions", adminToken), "ok")
+	key, acceptedItem := s.account(), delayedItem(startReceiver(t, 200).url)
+	s.publishBatch(key, acceptedItem, acceptedItem, unverifiedItem).refused(400, "batch[2]")
+	must.Equal(t, "the refusals", s.refusals(key), "notice 3")
+	s.publishBatch(key, acceptedItem, acceptedItem).wantMessages(200, `[{"messageId":"ID"},{"error":"rate limit…"}]`)
+	s.publishBatch(key, acceptedItem).refused(429, "rate limit")
+	must.Equal(t, "the refusals", s.refusals(key), "warning 4")
 }
 
-func TestRefusalsInAnAcceptedRequestAreLoggedAndACondition(t *testing.T) {
+func TestRefusedEndpointOfAURLGroupIsAWarningForADay(t *testing.T) {
 	t.Parallel()
-	var later atomic.Int64
-	start := time.Now()
-	elapsed := func() time.Duration { return time.Since(start) + time.Duration(later.Load()) }
-	s := startServer(t, Options{Dev: true}, func(o *engine.Options) {
-		o.Now, o.Elapsed = func() time.Time { return start.Add(elapsed()) }, elapsed
-	})
-	key, stranger := s.trustedKey(), s.account()
-	url := startReceiver(t, 200).url
-	s.do("POST", "/v2/topics/g/endpoints", key, `{"endpoints":[{"url":"`+url+`"},{"url":"https://a.example.com/"}]}`).want(200)
+	clock, step := steppedClock()
+	s := startServer(t, Options{Dev: true}, clock)
+	key := s.trustedKey()
+	s.do("POST", "/v2/topics/g/endpoints", key, `{"endpoints":[{"url":"`+startReceiver(t, 200).url+`"},{"url":"https://a.example.com/"}]}`).want(200)
 	owner, err := s.engine.Authenticate([]byte(key))
 	must.NoError(t, err)
 	_, err = s.engine.Accounts().Change(t.Context(), owner, engine.AccountChange{Trusted: new(false)})
 	must.NoError(t, err)
-	conditions := func() *response { return s.do("GET", "/v1/conditions", key, "") }
-	good := `{"destination":"` + url + `"}`
 
-	must.Equal(t, "the status", s.publishBatch(key, good, good).status, 200)
-	must.Equal(t, "the conditions", s.kindsAt("/v1/conditions", key), "ok")
-	partly := s.publishBatch(key, invalidItem, good, unverifiedItem)
-	partly.wantMessages(200, `[{"error":"…"},{"messageId":"ID"},{"error":"…"}]`)
-	conditions().wantParts(200, `"kind":"messages_refused"`, `"count":2,`, "2 messages were refused", "must begin with https://")
-	for _, part := range []string{partly.header.Get("X-Request-Id"), "item 0: invalid destination", "item 2: destination domain is not verified"} {
-		if part == "" || !strings.Contains(s.log.String(), part) {
-			t.Errorf("the log lacks %q:\n%s", part, s.log.String())
-		}
+	for range 2 {
+		partly := s.do("POST", "/v2/publish/g", key, "")
+		must.Equal(t, "the status", partly.status, 200)
+		must.Equal(t, "the log has the request", strings.Contains(s.log.String(), partly.header.Get("X-Request-Id")), true)
 	}
-	if shown := s.log.String() + conditions().body; strings.Contains(shown, "s3cret") {
-		t.Errorf("a destination's query is shown: %s", shown)
-	}
-	must.Equal(t, "another account's conditions", s.kindsAt("/v1/conditions", stranger), "ok")
-
-	for _, step := range []struct {
-		after time.Duration
-		count string
-	}{{23 * time.Hour, `"count":3,`}, {23 * time.Hour, `"count":4,`}, {24 * time.Hour, `"count":1,`}} {
-		later.Add(int64(step.after))
-		must.Equal(t, "the status", s.do("POST", "/v2/publish/g", key, "").status, 200)
-		conditions().wantParts(200, step.count, "Verify a.example.com")
-	}
-	later.Add(int64(24 * time.Hour))
-	if kinds := s.kindsAt("/v1/conditions", key); strings.Contains(kinds, "messages_refused") {
-		t.Errorf("a day later, the conditions are %s", kinds)
-	}
+	s.do("GET", "/v1/conditions", key, "").wantParts(200, "Verify a.example.com", "QStash's libraries do not report")
+	step(23 * time.Hour)
+	s.do("POST", "/v1/send", key, invalidSend).want(400)
+	must.Equal(t, "on the same day", s.refusals(key), "warning 3")
+	step(time.Hour)
+	must.Equal(t, "a day later", s.refusals(key), "notice 3")
 }

@@ -37,6 +37,9 @@ func (cs *connServer) refuseUnread(ctx *fasthttp.RequestCtx, r *web.Resource, p 
 	if p.Status != fasthttp.StatusRequestTimeout {
 		cs.conn.Linger()
 	}
+	if h := &cs.head; p.Status == fasthttp.StatusRequestEntityTooLarge && h.sendRoute != nil && h.limit.Payer.Account != 0 {
+		cs.env.NoteUnread(ctx, h.limit.Payer.Account, h.sendRoute, p)
+	}
 	p.SetHeaders(ctx)
 	cmp.Or(cs.head.dialect, cs.router.DialectOf(nil)).WriteError(ctx, p, p)
 	cs.metrics.observe(r, p.Status, 0)

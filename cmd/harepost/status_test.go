@@ -304,6 +304,11 @@ func TestStatusShowsTheKindsOfANewerServer(t *testing.T) {
 	s.run("status --admin-token=", exit.Failed, "(flood): 2 in all")
 }
 
+func TestStatusDoesNotTakeOccasionalRefusalsForACustomers(t *testing.T) {
+	s := cannedStatus(t, map[string]string{"/metrics": "200 # HELP\n" + `harepost_conditions{kind="messages_refused",severity="notice"} 1` + "\n"})
+	s.run("status --admin-token=", exit.OK, "notice   Messages refused")
+}
+
 func TestStatusChecksTheClockAndTheReadinessOfItsNode(t *testing.T) {
 	s := cannedStatus(t, map[string]string{
 		"date":           "Tue, 10 Jun 2025 14:00:00 GMT",

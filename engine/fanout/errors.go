@@ -2,6 +2,7 @@ package fanout
 
 import (
 	"errors"
+	"fmt"
 
 	"github.com/harepost/harepost/internal/apicode"
 )
@@ -15,6 +16,9 @@ var (
 	ErrDisabled    = errors.New("the endpoint is disabled: enable it first")
 	ErrMoved       = errors.New(apicode.AppMoved)
 )
+
+// ErrEventIDInUse is the ErrConflict of a message whose event id is stored, as after a sender's retry.
+var ErrEventIDInUse = fmt.Errorf("%w", ErrConflict)
 
 // ErrOversize is the ErrLimit of an object that is too large.
 var ErrOversize error = oversizeError{}

@@ -164,7 +164,7 @@ func (b *Board) list(scope Scope, term uint64, seen map[string]time.Time) List {
 	b.mu.Lock()
 	reporters, node, firstSeen := b.reporters, b.node, b.firstSeen
 	b.mu.Unlock()
-	l := List{Totals: make(map[*Kind]int), OfCustomers: make(map[*Kind]int)}
+	l := List{Totals: make(map[*Kind]int), OfCustomers: make(map[*Kind]int), notices: make(map[*Kind]int)}
 	for _, r := range reporters {
 		if !r.reach.applies(&scope, term != 0) {
 			continue
@@ -201,6 +201,9 @@ func (b *Board) list(scope Scope, term uint64, seen map[string]time.Time) List {
 			l.Totals[kind] += total
 			if g.ofCustomers {
 				l.OfCustomers[kind] += total
+			}
+			if g.ofCustomers || g.isMinor {
+				l.notices[kind] += total
 			}
 		}
 	}
@@ -249,7 +252,7 @@ func (b *Board) survey(r registered, scope *Scope, term uint64) *Survey {
 
 // WriteMetrics writes the number of conditions of each kind in Prometheus text format. Each node
 // counts its own local kinds. The others are absent until the leader has counted them in its term,
-// because a zero would look like a recovery. Customers' conditions count as notices.
+// because a zero would look like a recovery. Customers' and minor conditions count as notices.
 func (b *Board) WriteMetrics(out io.Writer) {
 	local := b.Local().Totals
 	watched, isCurrent := b.Watched()
@@ -263,9 +266,9 @@ func (b *Board) WriteMetrics(out io.Writer) {
 			continue
 		}
 		const series = "harepost_conditions{kind=%q,severity=%q} %d\n"
-		if ofCustomers := watched.OfCustomers[k]; ofCustomers > 0 && k.Severity != Notice {
-			fmt.Fprintf(out, series, k.Name, Notice, ofCustomers)
-			n -= ofCustomers
+		if notices := watched.notices[k]; notices > 0 && k.Severity != Notice {
+			fmt.Fprintf(out, series, k.Name, Notice, notices)
+			n -= notices
 		}
 		fmt.Fprintf(out, series, k.Name, k.Severity, n)
 	}

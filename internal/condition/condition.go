@@ -38,6 +38,8 @@ type Condition struct {
 	Receiver string
 	// LatestAt is when the last of the counted things has happened, or zero if the reporter does not know.
 	LatestAt time.Time
+	// IsMinor makes it a notice, whatever its kind's severity.
+	IsMinor bool
 
 	causeID    string // set by the board; see linkCauses
 	isSummedUp bool   // set by the board; see Scope.sumsUp
@@ -45,7 +47,7 @@ type Condition struct {
 
 // Severity returns the severity that c has in its list.
 func (c *Condition) Severity() Severity {
-	if c.isSummedUp {
+	if c.isSummedUp || c.IsMinor {
 		return Notice
 	}
 	return c.Kind.Severity
@@ -131,7 +133,7 @@ func (c *Condition) rank() int {
 	if c.isSummedUp {
 		return len(severities)
 	}
-	return slices.Index(severities, c.Kind.Severity)
+	return slices.Index(severities, c.Severity())
 }
 
 // Command returns a command line, such as Command("queues resume", name). It quotes the arguments,

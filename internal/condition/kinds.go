@@ -180,7 +180,7 @@ var (
 	DeadLetters = declare(Kind{"dead_letters", Warning, Account, false, "dead_letters", "Dead letters",
 		"Replay them once the receiver works, or purge them."})
 	MessagesRefused = declare(Kind{"messages_refused", Warning, Account, false, "send", "Messages refused",
-		"Remove the cause, and publish the messages again; the server's log names their requests. Let the application check each item for an error. This ends 24 hours after the last refusal."})
+		"Correct the sender, and send again what was refused; the server's log names requests. This ends 24 hours after the last refusal."})
 	QueuePaused = declare(Kind{"queue_paused", Notice, Account, false, "queue", "Queue paused",
 		"Its deliveries start when the queue is resumed."})
 	LimitNear = declare(Kind{"limit_near", Warning, Account, false, "queue", "Near a limit",

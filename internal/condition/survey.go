@@ -57,6 +57,7 @@ type Survey struct {
 type group struct {
 	kind        *Kind
 	ofCustomers bool
+	isMinor     bool
 }
 
 // Add adds a condition.
@@ -64,7 +65,7 @@ func (s *Survey) Add(c Condition) {
 	if s.groups == nil {
 		s.groups, s.totals = make(map[group][]Condition), make(map[group]int)
 	}
-	g := group{c.Kind, c.Owner() == CustomerOwner}
+	g := group{c.Kind, c.Owner() == CustomerOwner, c.IsMinor}
 	s.totals[g]++
 	list := append(s.groups[g], c)
 	if len(list) == 2*MaxPerKind {
@@ -90,6 +91,8 @@ type List struct {
 	Conditions  []Condition   // errors first, customers' last, and otherwise the newest first
 	Totals      map[*Kind]int // including those beyond MaxPerKind
 	OfCustomers map[*Kind]int // the customers' part of Totals
+
+	notices map[*Kind]int // the part of Totals that is customers' or minor
 }
 
 // Verdict returns the highest severity in the list, or OK. Customers' notices do not count.

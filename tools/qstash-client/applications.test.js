@@ -106,18 +106,18 @@ test("Dub: a webhook to Segment has the customer's credentials", async () => {
 });
 
 // Dub and Inbox Zero look at no item of a batch. They notice a failure only if the call throws.
-test("Dub: a batch of jobs arrives, throws, or raises a condition", async () => {
+test("Dub: a batch of jobs arrives whole, or throws and raises a condition", async () => {
   const job = (id, url = `${app.url}/api/cron/ban`) => ({ queueName: "ban-partner", url, deduplicationId: `ban-${id}`, body: { id } });
   const refusals = async () => (await server.api("GET", "/v1/conditions?kind=messages_refused", undefined, token)).data;
   const withoutDomain = "undefined/api/cron/ban"; // a variable is not set
   equal((await client.batchJSON([job(1), job(2)])).length, 2);
   await rejects(client.batchJSON([job(3, withoutDomain), job(4, withoutDomain)]), { status: 400, message: /no message.*must begin with https/ });
-  equal(await refusals(), []);
+  await rejects(client.batchJSON([job(5), job(6, withoutDomain)]), { status: 400, message: /no message.*batch\[1\]/ });
+  match((await refusals())[0].cause, /were refused.*must begin with https/);
 
-  await client.batchJSON([job(5, withoutDomain), job(6)]);
-  match((await refusals())[0].cause, /1 message was refused.*must begin with https/);
+  await client.batchJSON([job(5)]);
   const jobs = await arrivals(app, "/api/cron/ban", 3);
-  equal(jobs.map(({ body }) => JSON.parse(body).id), [1, 2, 6]);
+  equal(jobs.map(({ body }) => JSON.parse(body).id), [1, 2, 5]);
   for (const { headers, body } of jobs) ok(await verifier.verify({ signature: headers["upstash-signature"], body }));
 });
 

@@ -59,6 +59,7 @@ func (h *Handlers) sendBatch(c *web.Call) error {
 	if err := c.SendBatch(sends, results); err != nil {
 		return err
 	}
+	c.NoteRefusedSends(results, false)
 	b := append(make([]byte, 0, 16+web.BatchResultBytes*len(items)), `{"results":[`...)
 	for i := range items {
 		if i > 0 {

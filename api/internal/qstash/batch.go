@@ -30,7 +30,6 @@ type batch struct {
 type batchItem struct {
 	from, to int
 	isGroup  bool
-	err      error // why it has no sends
 }
 
 // publishToGroup publishes a message to the URL group s.QStash.Group. It fails if no endpoint gets it.
@@ -39,14 +38,13 @@ func (a *API) publishToGroup(c *web.Call, s *engine.Send) error {
 	if err := b.add(s); err != nil {
 		return err
 	}
-	if err := a.sendBatch(&b); err != nil {
+	if err := a.sendBatch(&b, c.SendBatch); err != nil {
 		return err
 	}
 	if failed := b.failures(); len(failed) > 0 && !b.hasAccepted() {
 		return a.decisive(failed).err
-	} else if len(failed) > 0 {
-		a.noteRefusals(c, failed)
 	}
+	c.NoteRefusedSends(b.results, true)
 	status := fasthttp.StatusAccepted
 	if slices.ContainsFunc(b.results, func(r engine.SendResult) bool { return !r.Receipt.Duplicate }) {
 		status = fasthttp.StatusOK
@@ -55,8 +53,8 @@ func (a *API) publishToGroup(c *web.Call, s *engine.Send) error {
 	return nil
 }
 
-// publishBatch handles POST /v2/batch. An error affects only its own message. The libraries do not
-// look for such errors, so the request fails for a workflow, and if no message is accepted.
+// publishBatch handles POST /v2/batch. The libraries look at no item of the response, so one bad
+// message refuses all. Only a limit or overload can refuse a part.
 func (a *API) publishBatch(c *web.Call) error {
 	if err := cmp.Or(a.CheckSuspended(c.Account), a.Engine.CheckLoad(c.Account)); err != nil {
 		return err
@@ -65,31 +63,28 @@ func (a *API) publishBatch(c *web.Call) error {
 	if err != nil {
 		return err
 	}
-	b, term := batch{call: c}, c.Term()
+	b := batch{call: c}
 	for i := range raw {
 		s, err := a.readItem(c, i, raw[i])
 		if err == nil {
-			if err = b.add(s); a.Cluster != nil && !c.IsCurrent(term, err) {
-				return web.ErrUncertain // a new leader may know the group
-			}
+			err = b.add(s)
 		}
 		switch {
 		case err == errWorkflowHeader:
 			return err
 		case err != nil:
-			b.items = append(b.items, batchItem{err: err})
+			return a.batchError(failure{i, err}, len(raw))
 		case len(b.sends) > a.BatchSends:
 			return sendreq.BatchTooLong(a.BatchSends)
 		}
 	}
-	if err := a.sendBatch(&b); err != nil {
+	if err := a.sendBatch(&b, c.SendWholeBatch); err != nil {
 		return err
 	}
 	if failed := b.failures(); len(failed) > 0 && !b.hasAccepted() {
-		return a.batchError(a.decisive(failed))
-	} else if len(failed) > 0 {
-		a.noteRefusals(c, failed)
+		return a.batchError(a.decisive(failed), len(raw))
 	}
+	c.NoteRefusedSends(b.results, true)
 	text := []byte{'['}
 	for i := range b.items {
 		if i > 0 {
@@ -167,13 +162,13 @@ func (b *batch) add(s *engine.Send) error {
 	return nil
 }
 
-// sendBatch fills b.results, or returns an error if the batch fails as a whole.
-func (a *API) sendBatch(b *batch) error {
-	if err := b.call.ReserveResponse(web.BatchResultBytes * max(len(b.sends), len(b.items))); err != nil {
+// sendBatch fills b.results with send, or returns an error if the batch fails as a whole.
+func (a *API) sendBatch(b *batch, send func([]*engine.Send, []engine.SendResult) error) error {
+	if err := b.call.ReserveResponse(web.BatchResultBytes * len(b.sends)); err != nil {
 		return err
 	}
 	b.results = make([]engine.SendResult, len(b.sends))
-	if err := b.call.SendBatch(b.sends, b.results); err != nil {
+	if err := send(b.sends, b.results); err != nil {
 		return err
 	}
 	w := jsondec.Warnings{Limit: 1}
@@ -196,14 +191,11 @@ type failure struct {
 	err  error
 }
 
-// failures returns the errors of all messages, in their order.
+// failures returns the messages' own errors, in their order.
 func (b *batch) failures() (failed []failure) {
 	for i, item := range b.items {
-		if item.err != nil {
-			failed = append(failed, failure{i, item.err})
-		}
 		for _, r := range b.results[item.from:item.to] {
-			if r.Err != nil {
+			if r.Err != nil && r.Err != engine.ErrBatchRefused {
 				failed = append(failed, failure{i, r.Err})
 			}
 		}
@@ -230,23 +222,20 @@ func (a *API) isTemporary(err error) bool {
 }
 
 // batchError returns the error of a batch of which nothing was accepted, for its decisive failure.
-func (a *API) batchError(f failure) error {
+func (a *API) batchError(f failure, messages int) error {
 	if a.isTemporary(f.err) {
 		return f.err
 	}
-	return &problem.Problem{
+	return &web.BatchError{Sends: messages, Cause: f.err, Response: &problem.Problem{
 		Status:  fasthttp.StatusBadRequest,
 		Message: "no message of the batch was accepted",
 		Detail:  fmt.Sprintf("batch[%d]: %s", f.item, errorText(f.err, a.Problem(f.err))),
-	}
+	}}
 }
 
 // appendItem appends the result of a message, which for a group is a list.
 func (b *batch) appendItem(text []byte, item *batchItem) []byte {
-	switch {
-	case item.err != nil:
-		return b.appendError(text, item.err, "")
-	case !item.isGroup:
+	if !item.isGroup {
 		return b.appendResult(text, item.from, "")
 	}
 	separator := byte('[')
@@ -257,13 +246,10 @@ func (b *batch) appendItem(text []byte, item *batchItem) []byte {
 }
 
 func (b *batch) appendResult(text []byte, i int, url string) []byte {
-	if err := b.results[i].Err; err != nil {
-		return b.appendError(text, err, url)
+	err := b.results[i].Err
+	if err == nil {
+		return appendReceipt(text, b.results[i].Receipt, url)
 	}
-	return appendReceipt(text, b.results[i].Receipt, url)
-}
-
-func (b *batch) appendError(text []byte, err error, url string) []byte {
 	p := b.call.ItemProblem(err)
 	b.call.LogProblem(&p)
 	return jsonenc.Append(text, errorJSON{Error: errorText(err, &p), URL: url})

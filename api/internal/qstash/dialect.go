@@ -20,8 +20,6 @@ type API struct {
 	*web.Env
 	Sends      *sendreq.Parser
 	BatchSends int // the limit of one batch
-
-	refusals refusals
 }
 
 // Dialect returns the API for the router.

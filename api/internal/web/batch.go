@@ -12,6 +12,16 @@ import (
 // BatchResultBytes is the estimated size of one send's result.
 const BatchResultBytes = 160
 
+// A BatchError refuses a whole batch because of one of its sends.
+type BatchError struct {
+	Response *problem.Problem
+	Sends    int   // of the batch
+	Cause    error // of that one send
+}
+
+func (e *BatchError) Error() string { return e.Response.Error() }
+func (e *BatchError) Unwrap() error { return e.Response }
+
 // ReserveForwardedBatch is the Around of a batch. It reserves a follower's memory for the leader's
 // response. On the leader, the handler knows the number of sends.
 func ReserveForwardedBatch(c *Call, next Handler) error {
@@ -26,6 +36,18 @@ func ReserveForwardedBatch(c *Call, next Handler) error {
 // SendBatch is Engine.SendBatch for the call's account, key and trace. It returns an error if the batch
 // fails as a whole, in which case no send was accepted.
 func (c *Call) SendBatch(sends []*engine.Send, results []engine.SendResult) error {
+	return c.sendBatch(c.Engine.SendBatch, sends, results)
+}
+
+// SendWholeBatch is SendBatch for Engine.SendWholeBatch.
+func (c *Call) SendWholeBatch(sends []*engine.Send, results []engine.SendResult) error {
+	return c.sendBatch(c.Engine.SendWholeBatch, sends, results)
+}
+
+// A batchSender is a method of the engine that accepts a batch.
+type batchSender func(context.Context, engine.AccountID, []*engine.Send, []engine.SendResult)
+
+func (c *Call) sendBatch(send batchSender, sends []*engine.Send, results []engine.SendResult) error {
 	traceparent := c.Traceparent()
 	for _, s := range sends {
 		if s != nil {
@@ -34,7 +56,7 @@ func (c *Call) SendBatch(sends []*engine.Send, results []engine.SendResult) erro
 		}
 	}
 	term := c.Term() // in which the sends are checked
-	c.Engine.SendBatch(c.Env.Context, c.Account, sends, results)
+	send(c.Env.Context, c.Account, sends, results)
 	if allNotLeader(sends, results) {
 		return engine.ErrNotLeader
 	}

@@ -41,6 +41,9 @@ type Call struct {
 
 	// LargeResponse lets Dialect.Begin give one request the effect of the flag LargeResponse.
 	LargeResponse bool
+
+	// IsDuplicate means that the handler's error only says that the message is already stored.
+	IsDuplicate bool
 }
 
 // Authenticate checks the credentials of a routed call, and their scope against the route's.

@@ -47,6 +47,8 @@ type Env struct {
 
 	// AdminHash is the hash of the admin token, or nil if there is none.
 	AdminHash atomic.Pointer[[sha256.Size]byte]
+
+	refusals refusals
 }
 
 // A Cluster is the part of api.Cluster that handlers need.

@@ -2,6 +2,7 @@ package messages
 
 import (
 	"cmp"
+	"errors"
 	"time"
 
 	"github.com/valyala/fasthttp"
@@ -48,6 +49,7 @@ func create(c *rest.Call) error {
 	given.Traceparent, given.KeyID = c.Traceparent(), c.Maker()
 	m, replayed, err := c.Engine.Messages().Create(c.Context, c.Account, c.PathValue("app"), &given, retention, c.Idempotency)
 	if err != nil {
+		c.IsDuplicate = errors.Is(err, fanout.ErrEventIDInUse)
 		return err
 	}
 	if replayed && shown == withContent { // the first request may have had a larger payload

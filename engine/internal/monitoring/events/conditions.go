@@ -66,7 +66,7 @@ func passed(d time.Duration, t, now time.Time) bool { return now.Sub(t).Abs() >=
 // follow from failures that have their own events, and their late deliveries count toward many_endpoints_failing.
 func hasEvents(c *condition.Condition) bool {
 	isSummedUp := c.Owner() == condition.CustomerOwner && (c.Kind == condition.DeadLetters || c.Kind == condition.DeliveriesOverdue)
-	return c.Kind.Severity != condition.Notice && !isSummedUp
+	return c.Kind.Severity != condition.Notice && !c.IsMinor && !isSummedUp
 }
 
 // isFailure reports whether a kind says that a receiver is failing.

@@ -99,6 +99,16 @@ func TestEveryKindIsRaisedAndClearedOnce(t *testing.T) {
 	}
 }
 
+func TestMinorConditionCountsAsAbsent(t *testing.T) {
+	s := newScene(t)
+	c := s.one(condition.MessagesRefused, "a")
+	minor := c
+	minor.IsMinor = true
+	s.expect("", time.Hour, minor)
+	s.expect(eventRaised, time.Minute, c)
+	s.expect(eventCleared, time.Hour, minor)
+}
+
 func TestEventsDoNotFlap(t *testing.T) {
 	s := newScene(t)
 	c := s.one(condition.SourceLagging, "a")
