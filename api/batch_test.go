@@ -9,9 +9,12 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
+	"github.com/harepost/harepost/client"
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/test/cmdtest"
+	"github.com/harepost/harepost/test/must"
 )
 
 // batchOf joins sends as an array or as lines.
@@ -182,6 +185,38 @@ func TestLargestBatch(t *testing.T) {
 	if n := twice.Load(); n != 0 {
 		t.Errorf("%d arrived twice", n)
 	}
+}
+
+func TestBatchGets400OnlyIfEverySendIsRefusedPermanently(t *testing.T) {
+	t.Parallel()
+	now := time.Now()
+	s := startServer(t, Options{Dev: true}, func(o *engine.Options) {
+		o.RatePerMinute, o.Now, o.Elapsed = 4, func() time.Time { return now }, func() time.Duration { return 0 }
+	})
+	key, keyed := s.account(), `{"target":"`+startReceiver(t, 200).url+`","idempotency_key":"k"}`
+	const unverified = `{"target":"https://a.example.com/"}`
+	post := func(sends ...string) *response {
+		return s.do("POST", "/v1/send/batch", key, "["+strings.Join(sends, ",")+"]")
+	}
+	list := results(t, post(invalidSend, unverified).refused(400, "no send of the batch was accepted", "the first is: invalid method"))
+	must.Equal(t, "the statuses", []any{list[0]["status"], list[1]["status"]}, []any{400.0, 403.0})
+	must.Equal(t, "the refusals", s.refusals(key), "notice 2")
+
+	post().want(202)
+	post(invalidSend, keyed).want(202)
+	post(invalidSend, keyed).wantParts(202, `"duplicate":true`)
+
+	api, err := client.New("http://"+s.addr, key, client.Options{})
+	must.NoError(t, err)
+	each, err := api.SendLines(t.Context(), []byte(invalidSend+"\n"+unverified))
+	must.NoError(t, err)
+	if len(each) != 2 || !strings.Contains(each[0].Err.Error(), "invalid method") || !strings.Contains(each[1].Err.Error(), "not verified") {
+		t.Errorf("the client's results: %v", each)
+	}
+	if _, err := api.SendRaw(t.Context(), []json.RawMessage{[]byte("{")}); err == nil {
+		t.Error("the client returns no error for a malformed batch")
+	}
+	post(invalidSend, unverified).wantParts(202, `"status":429`)
 }
 
 func TestBatchOverTheRateLimit(t *testing.T) {

@@ -79,7 +79,7 @@ var unbounded = byPlace(map[string][]string{
 	"grows with the traffic":                {"Destination.attempts_per_second", "DestinationBehind.arrivals_per_second", "DestinationBehind.attempts_per_second", "Stats.pending", "StatsBucket.pending", "StatsBucket.accepted", "StatsBucket.delivered", "StatsBucket.failed", "StatsBucket.failed_attempts", "StatsTotals.accepted", "StatsTotals.delivered", "StatsTotals.failed", "StatsTotals.failed_attempts"},
 	"as large as the disk":                  {"Disk.data_bytes", "Disk.limit_bytes", "Disk.free_bytes", "Disk.total_bytes"},
 	"grows with entries or elections":       {"NodeStanding.term", "NodeStanding.commit_index", "NodeStanding.applied_index", "NodeStanding.lag_entries", "ClusterStatus.term", "ClusterStatus.commit_index", "ClusterStatus.applied_index", "ClusterStatus.lag_entries", "ClusterStatus.last_index", "ClusterStatus.snapshot_index", "ClusterSnapshot.index", "ClusterNode.lag_entries", "ClusterNode.lag_bytes"},
-	"human-readable text":                   {"Error.error", "Error.detail", "BatchRefusal.error", "BatchRefusal.detail", "DomainPending.error", "DomainPending.detail", "Warnings[]"},
+	"human-readable text":                   {"BatchError.error", "BatchError.detail", "Error.error", "Error.detail", "BatchRefusal.error", "BatchRefusal.detail", "DomainPending.error", "DomainPending.detail", "Warnings[]"},
 	"a position in the log":                 {"Scrub.index", "ScrubRequest.index", "NodeScrubRequest.index"},
 	"as many as the cluster has nodes":      {"Scrub.nodes"},
 	"a filter of the audit trail":           {"parameters.AuditAction", "parameters.AuditActor", "parameters.AuditObject"},

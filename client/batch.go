@@ -69,8 +69,9 @@ func (r *BatchResult) UnmarshalJSON(b []byte) error {
 }
 
 // SendBatch submits up to 10,000 sends, or 16 MiB, in one request. Results are in the order of the
-// sends. A refused send does not affect the others, and accepted sends are durable. On error there
-// are no results: either no send was accepted, or it is unknown which were.
+// sends. A refused send does not affect the others, and accepted sends are durable. Check each result:
+// the error is nil even if all sends were refused. On error there are no results: either no send was
+// accepted, or it is unknown which were.
 //
 // With Options.Retries, the whole request is retried if all sends have idempotency keys. Individual
 // sends with a key are retried after a temporary refusal. Both kinds together make at most Retries
@@ -216,5 +217,11 @@ func (c *Client) postBatch(ctx context.Context, sends []byte, contentType string
 		body: sends, contentType: contentType, out: &response, retryable: retryable, spent: spent,
 		moreBytes: responseGrowth * int64(len(sends)),
 	})
+	// The server responds with 400 and the results if it has refused every send permanently.
+	if e, ok := errors.AsType[*Error](err); ok && e.Status == http.StatusBadRequest {
+		if json.Unmarshal(e.Body, &response) == nil && len(response.Results) > 0 {
+			return response.Results, nil
+		}
+	}
 	return response.Results, err
 }

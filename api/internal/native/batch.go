@@ -1,6 +1,7 @@
 package native
 
 import (
+	"errors"
 	"mime"
 	"strconv"
 	"time"
@@ -25,7 +26,8 @@ type batchItem struct {
 // sendBatch handles POST /v1/send/batch, whose body is a JSON array of sends or NDJSON.
 //
 // The whole batch fails if it cannot be split into sends, if the account is suspended, or if an
-// overloaded server accepts none of it. Any other error affects only its own send.
+// overloaded server accepts none of it. Any other error affects only its own send. If every send is
+// refused permanently, the status is 400, and the results follow the error.
 func (h *Handlers) sendBatch(c *web.Call) error {
 	if len(c.HTTP.Request.Header.Peek(web.HeaderIdempotencyKey)) > 0 {
 		return problem.Refused("header Idempotency-Key", "a batch has none; give each send its own idempotency_key")
@@ -60,15 +62,31 @@ func (h *Handlers) sendBatch(c *web.Call) error {
 		return err
 	}
 	c.NoteRefusedSends(results, false)
-	b := append(make([]byte, 0, 16+web.BatchResultBytes*len(items)), `{"results":[`...)
+	status, b := fasthttp.StatusAccepted, append(make([]byte, 0, 16+web.BatchResultBytes*len(items)), '{')
+	if h.refusesAll(results) {
+		status, b = fasthttp.StatusBadRequest, append(b, `"error":"no send of the batch was accepted","detail":`...)
+		b = append(jsonenc.AppendString(b, "results has the reason for each; the first is: "+h.Problem(results[0].Err).Message), ',')
+	}
+	b = append(b, `"results":[`...)
 	for i := range items {
 		if i > 0 {
 			b = append(b, ',')
 		}
 		b = h.appendBatchResult(b, c, &items[i], &results[i])
 	}
-	jsonenc.Write(c.HTTP, fasthttp.StatusAccepted, append(b, ']', '}', '\n'))
+	jsonenc.Write(c.HTTP, status, append(b, ']', '}', '\n'))
 	return nil
+}
+
+// refusesAll reports whether a batch has sends, of which a retry would get none accepted.
+func (h *Handlers) refusesAll(results []engine.SendResult) bool {
+	for _, r := range results {
+		_, endsWithUpgrade := errors.AsType[*engine.UpgradeError](r.Err)
+		if !h.IsRefusal(r.Err) || endsWithUpgrade || h.Problem(r.Err).RetryAfter > 0 {
+			return false
+		}
+	}
+	return len(results) > 0
 }
 
 // splitBatch splits the body into sends, without decoding them.

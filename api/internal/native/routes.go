@@ -30,8 +30,9 @@ func (h *Handlers) sendRoutes() []web.Route {
 			ID: "sendBatch", Tag: "Deliveries", Summary: "Queue many requests for delivery",
 			Description: "Accepts up to 10,000 sends and 16 MiB, as a JSON array or as one send per line. A refused send does not affect the others. All " +
 				"accepted sends are durable before the response. If the server is overloaded and accepts none, the response is 503 and you can " +
-				"repeat the whole request. After a 202, repeat only the refused sends.",
-			In: "Batch", Out: web.Out(202, "BatchResults", "The result of each send, in request order."), Responses: []string{"Suspended"},
+				"repeat the whole request. After a 202, repeat only the refused sends. If every send is refused permanently, the response is 400, " +
+				"with the same `results`.",
+			In: "Batch", Out: web.Out(202, "BatchResults", "The result of each send, in request order."), Responses: []string{"BatchRefused", "Suspended"},
 		}},
 		{Method: "GET", Path: "/v1/default-policy", Access: Account, Scope: web.Read, Handle: h.getDefaultPolicy, Doc: web.Doc{
 			ID: "getDefaultPolicy", Tag: "Deliveries", Summary: "Read the default policy",

@@ -438,6 +438,10 @@ components:
       x-status: 409
       description: The delivery or job has already finished.
       content: {application/json: {schema: {$ref: Error}, example: {error: already finished, detail: there is nothing left to cancel}}}
+    BatchRefused:
+      x-status: 400
+      description: The request is invalid, or every send was refused permanently. In the second case, `results` has the reason for each.
+      content: {application/json: {schema: {$ref: BatchError}, example: {error: no send of the batch was accepted, detail: 'results has the reason for each; the first is: target is missing', results: [{error: target is missing, detail: target must be an https URL, status: 400}]}}}
     Suspended:
       x-status: 403
       description: The account is suspended.
@@ -616,6 +620,15 @@ components:
       properties:
         results: {type: array, items: {anyOf: [{$ref: Receipt}, {$ref: BatchRefusal}]}, maxItems: 10000, description: 'One result per send, in request order'}
       examples: [{results: [{queue_id: hr_06k3v9d0g1h2j3k4m5n6p7q8r8, status: queued, created_at: '2026-06-10T14:22:10Z'}, {error: target is missing, detail: target must be an https URL, status: 400}]}]
+    BatchError:
+      type: object
+      description: Why no send of a batch was accepted.
+      required: [error]
+      properties:
+        error: {type: string, description: A short description of the error}
+        detail: {type: string, description: Further details}
+        results: {type: array, items: {$ref: BatchRefusal}, maxItems: 10000, description: 'One result per send, in request order; absent if the batch cannot be read'}
+      examples: [{error: no send of the batch was accepted, detail: 'results has the reason for each; the first is: target is missing', results: [{error: target is missing, detail: target must be an https URL, status: 400}]}]
     BatchRefusal:
       x-go: [problem.Problem, native.refusedSendJSON]
       description: Why one send of a batch was refused.
