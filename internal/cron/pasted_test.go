@@ -69,6 +69,19 @@ var pastedCases = []struct {
 	{"0 9 1-31 * MON", "", "at 09:00, every day, UTC", []string{"so it runs every day"}},
 	{"0 9 1-7 * */7", "", "at 09:00, on the 1st to 7th of the month, but only on Sunday, UTC", []string{"other programs run when either matches"}},
 
+	// Days that some months lack.
+	{"0 9 31 * *", "", "at 09:00, on the 31st of the month, UTC", []string{
+		"there is no 31st in February, April, June, September and November, so that run is skipped: write L for the last day of each month"}},
+	{"0 9 30 2,3 *", "", "at 09:00, on the 30th of the month, in February and March, UTC", []string{
+		"there is no 30th in February, so that run is skipped: write a day up to 28, or L for the last day of each month"}},
+	{"0 9 15,29 * *", "", "at 09:00, on the 15th and 29th of the month, UTC", []string{"there is no 29th in February outside leap years"}},
+	{"0 9 30-31 * *", "", "at 09:00, on the 30th and 31st of the month, UTC", []string{"there is no 30th in February,"}},
+	{"0 9 31W 3,4 *", "", "at 09:00, on the weekday nearest the 31st of the month, in March and April, UTC", []string{"in April, so that run is skipped: write LW for the last weekday"}},
+	{"0 9 31 1,3 *", "", "at 09:00, on the 31st of the month, in January and March, UTC", nil},
+	{"0 9 28 * *", "", "at 09:00, on the 28th of the month, UTC", nil},
+	{"0 9 28,29,30,31 * *", "", "at 09:00, on the 28th to 31st of the month, UTC", nil},
+	{"0 9 30,L * *", "", "at 09:00, on the 30th and last day of the month, UTC", nil},
+
 	// L, W, # and names.
 	{"0 9 L * *", "", "at 09:00, on the last day of the month, UTC", nil},
 	{"0 9 15,l-3 * ?", "", "at 09:00, on the 15th and 3rd day before the last of the month, UTC", nil},

@@ -14,7 +14,7 @@ import (
 func (e *Expression) Warnings() []string {
 	l := &e.layout
 	return slices.DeleteFunc([]string{
-		e.warnOfSeconds(), e.warnOfNumbering(), e.warnOfWeekdayStep(), e.warnOfBothDays(), e.warnOfEveryMinute(),
+		e.warnOfSeconds(), e.warnOfNumbering(), e.warnOfWeekdayStep(), e.warnOfBothDays(), e.warnOfShortMonths(), e.warnOfEveryMinute(),
 		e.warnOfStep(&minuteField, l.minute), e.warnOfStep(&hourField, l.hour), e.warnOfStep(&dayField, l.day),
 		e.warnOfStep(&monthField, l.month), e.warnOfStep(weekdayFieldOf(l.isSundayOne), l.weekday), e.warnOfZone(),
 	}, func(text string) bool { return text == "" })
@@ -97,6 +97,40 @@ func (e *Expression) warnOfBothDays() string {
 			e.dayWords())
 	}
 	return fmt.Sprintf("a day must match both day fields, because one begins with *, so it runs %s; other programs run when either matches: for that, write a range instead of the *", e.dayWords())
+}
+
+// warnOfShortMonths concerns a day such as the 31st, which looks like the end of each month. A month that
+// lacks the day is not skipped if L or the day before is selected too, as in 28-31.
+func (e *Expression) warnOfShortMonths() string {
+	const commonYear = 2001
+	for item := range strings.SplitSeq(e.layout.day, ",") {
+		d := new(parser).parseMonthDays(item)
+		day := (d.dates | d.nearDates).from(1)
+		if day > 31 || e.days.dates.has(day-1) || (e.days.beforeLast | e.days.nearBeforeLast).has(0) {
+			continue
+		}
+		var short []string
+		for _, month := range e.months.values() {
+			if daysIn(commonYear, time.Month(month)) < day {
+				short = append(short, monthNames[month-1])
+			}
+		}
+		if len(short) == 0 {
+			continue
+		}
+		months, advice := join(short), "L for the last day of each month"
+		if d.nearDates != 0 {
+			advice = "LW for the last weekday of each month"
+		}
+		if day < 31 {
+			advice = "a day up to 28, or " + advice
+		}
+		if day == 29 {
+			months += " outside leap years"
+		}
+		return fmt.Sprintf("there is no %s in %s, so that run is skipped: write %s", ordinal(day), months, advice)
+	}
+	return ""
 }
 
 // warnOfEveryMinute concerns "* */2 * * *", which looks like every two hours.
