@@ -17,12 +17,18 @@ func IsInvisible(r rune) bool {
 			!unicode.Is(unicode.Prepended_Concatenation_Mark, r)
 }
 
-// Trim returns text without invisible characters at its ends.
+// Trim returns text without invisible characters at its ends. It keeps a joiner that ends a word, as in Malayalam.
 func Trim(text string) string {
 	if text == "" || isVisibleASCII(text[0]) && isVisibleASCII(text[len(text)-1]) {
 		return text
 	}
-	return strings.TrimFunc(text, IsInvisible)
+	text = strings.TrimLeftFunc(text, IsInvisible)
+	end := len(strings.TrimRightFunc(text, IsInvisible))
+	last, _ := utf8.DecodeLastRuneInString(text[:end])
+	if next, size := utf8.DecodeRuneInString(text[end:]); joins(last, next) {
+		end += size
+	}
+	return text[:end]
 }
 
 func isVisibleASCII(c byte) bool { return ' ' < c && c < 0x7f }

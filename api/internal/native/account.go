@@ -91,13 +91,7 @@ func readName(in *fields.Body) *string {
 	return name
 }
 
-func checkName(name string) error {
-	if n, ok := jsondec.IsPrintable([]byte(name)); !ok || n == 0 || n > MaxAccountNameChars {
-		return problem.RefusedValue("name", name, "it must have 1 to "+strconv.Itoa(MaxAccountNameChars)+
-			" printable characters, without a space at either end")
-	}
-	return nil
-}
+func checkName(name string) error { return problem.CheckText("name", name, 1, MaxAccountNameChars) }
 
 // ListAccounts handles GET /v1/accounts. Accounts are sorted by id, which is also the cursor.
 func (h *Handlers) ListAccounts(c *web.Call) error {

@@ -7,6 +7,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/valyala/fasthttp"
+
+	"github.com/harepost/harepost/internal/pasted"
 )
 
 // Invalid returns a 400 with the detail "<field> is <found>; it must be <allowed>".
@@ -43,6 +45,32 @@ func RefusedValue(field, value, reason string) *Problem {
 		p.Detail = fmt.Sprintf("%s has %d characters and starts with %.*q", field, n, maxChars, value)
 	} else {
 		p.Detail = fmt.Sprintf("%s is %q", field, value)
+	}
+	return p
+}
+
+// CheckText refuses a key, name or description that is not ordinary text of minChars to maxChars characters.
+func CheckText(field, text string, minChars, maxChars int) error {
+	return checkText(field, "it must have ", text, minChars, maxChars)
+}
+
+// CheckTextItem is like CheckText for an item of a list, which must not be empty.
+func CheckTextItem(field, text string, maxChars int) error {
+	return checkText(field, "each must be a string of ", text, 1, maxChars)
+}
+
+func checkText(field, demand, text string, minChars, maxChars int) error {
+	refused, chars := pasted.IndexRefused(text), utf8.RuneCountInString(text)
+	if refused < 0 && chars >= minChars && chars <= maxChars {
+		return nil
+	}
+	length := fmt.Sprintf("%d to %d", minChars, maxChars)
+	if minChars == 0 {
+		length = fmt.Sprintf("at most %d", maxChars)
+	}
+	p := RefusedValue(field, text, demand+length+" printable characters, without a space at either end")
+	if refused >= 0 {
+		p.Detail += ", with " + pasted.At(text, refused)
 	}
 	return p
 }

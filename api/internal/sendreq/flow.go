@@ -13,9 +13,6 @@ import (
 // MaxFlowKeyChars is the maximum length of a flow key.
 const MaxFlowKeyChars = 255
 
-// FlowKeyRule explains why IsFlowKey refuses a key.
-var FlowKeyRule = "it must have 1 to " + strconv.Itoa(MaxFlowKeyChars) + " printable characters, without a space at either end"
-
 func (r *Request) readFlowKey() error {
 	key, given, err := r.readKey("flow_key")
 	if err != nil || !given {
@@ -26,18 +23,15 @@ func (r *Request) readFlowKey() error {
 
 // SetFlowKey validates and sets the flow key.
 func (r *Request) SetFlowKey(field string, key []byte) error {
-	if !IsFlowKey(key) {
-		return problem.RefusedValue(field, string(key), FlowKeyRule)
+	if err := CheckFlowKey(field, alias(key)); err != nil {
+		return err
 	}
 	r.Send.Flow.Key = alias(key)
 	return nil
 }
 
-// IsFlowKey reports whether key is a valid flow key.
-func IsFlowKey(key []byte) bool {
-	chars, ok := jsondec.IsPrintable(key)
-	return ok && chars > 0 && chars <= MaxFlowKeyChars
-}
+// CheckFlowKey refuses an invalid flow key.
+func CheckFlowKey(field, key string) error { return problem.CheckText(field, key, 1, MaxFlowKeyChars) }
 
 // checkFlow rejects limits without a flow key. A destination's limits apply to all
 // its sends and are set with PATCH.

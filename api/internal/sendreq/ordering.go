@@ -1,9 +1,6 @@
 package sendreq
 
 import (
-	"strconv"
-
-	"github.com/harepost/harepost/api/internal/jsondec"
 	"github.com/harepost/harepost/api/internal/problem"
 )
 
@@ -38,10 +35,8 @@ func (r *Request) checkOrdering() error {
 	if r.Send.Queue != "" {
 		return problem.Refused("ordering_key", "a send with a queue takes its turn there: leave out one of the two")
 	}
-	chars, ok := jsondec.IsPrintable(r.orderingKey)
-	if !ok || chars == 0 || chars > MaxOrderingKeyChars {
-		return problem.RefusedValue("ordering_key", string(r.orderingKey), "it must have 1 to "+strconv.Itoa(MaxOrderingKeyChars)+
-			" printable characters, without a space at either end")
+	if err := problem.CheckText("ordering_key", alias(r.orderingKey), 1, MaxOrderingKeyChars); err != nil {
+		return err
 	}
 	r.Send.OrderingKey = alias(r.orderingKey)
 	return nil

@@ -264,11 +264,10 @@ func (r *Request) readLabel() error {
 
 // AddLabel validates and adds a label.
 func (r *Request) AddLabel(field string, label []byte) error {
-	switch chars, ok := jsondec.IsPrintable(label); {
-	case !ok || chars == 0 || chars > r.parser.LabelChars:
-		return problem.Refused(field, "each must be a string of 1 to "+strconv.Itoa(r.parser.LabelChars)+
-			" printable characters, without a space at either end")
-	case len(r.Send.Labels) == r.parser.Labels:
+	if err := problem.CheckTextItem(field, alias(label), r.parser.LabelChars); err != nil {
+		return err
+	}
+	if len(r.Send.Labels) == r.parser.Labels {
 		return problem.Refused(field, "there are more than "+strconv.Itoa(r.parser.Labels))
 	}
 	r.Send.Labels = append(r.Send.Labels, alias(label))
@@ -364,10 +363,8 @@ func (r *Request) setIdempotencyKey(header []byte) error {
 
 // SetIdempotencyKey validates and sets the idempotency key. An empty key means none.
 func (r *Request) SetIdempotencyKey(field string, key []byte) error {
-	chars, ok := jsondec.IsPrintable(key)
-	if !ok || chars > r.parser.IdempotencyKeyChars {
-		return problem.RefusedValue(field, string(key), "it must have at most "+strconv.Itoa(r.parser.IdempotencyKeyChars)+
-			" printable characters, without a space at either end")
+	if err := problem.CheckText(field, alias(key), 0, r.parser.IdempotencyKeyChars); err != nil {
+		return err
 	}
 	r.Send.IdempotencyKey = alias(key)
 	return nil

@@ -1,8 +1,6 @@
 package source
 
 import (
-	"strconv"
-
 	"github.com/valyala/fasthttp"
 
 	"github.com/harepost/harepost/api/internal/jsondec"
@@ -53,8 +51,5 @@ func readEnvelope(data []byte, defaultKey string) (it item) {
 
 // checkName returns the flaw of a key or an app, or nil.
 func checkName(field string, text []byte) error {
-	if chars, ok := jsondec.IsPrintable(text); !ok || chars > maxKeyChars {
-		return problem.RefusedValue(field, string(text), "it must have at most "+strconv.Itoa(maxKeyChars)+" printable characters, without a space at either end")
-	}
-	return nil
+	return problem.CheckText(field, string(text), 0, maxKeyChars)
 }

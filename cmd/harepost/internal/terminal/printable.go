@@ -3,16 +3,11 @@ package terminal
 import (
 	"strconv"
 	"strings"
-	"unicode"
 	"unicode/utf16"
 	"unicode/utf8"
-)
 
-// isHidden reports whether r is invisible on a terminal: a control character, a bidirectional
-// override, or a zero-width character that makes different strings look the same.
-func isHidden(r rune) bool {
-	return unicode.IsControl(r) || unicode.In(r, unicode.Cf, unicode.Zl, unicode.Zp, unicode.Other_Default_Ignorable_Code_Point)
-}
+	"github.com/harepost/harepost/internal/pasted"
+)
 
 // Printable escapes the invisible characters in s, except tabs. Text from the network must pass
 // through it before it is printed.
@@ -52,19 +47,17 @@ func PrintableJSON(text string) string {
 
 // escapeHidden replaces each hidden character r with escape(r).
 func escapeHidden(s string, escape func(rune) string) string {
-	i := strings.IndexFunc(s, isHidden)
-	if i < 0 {
-		return s
-	}
 	var b strings.Builder
-	for ; i >= 0; i = strings.IndexFunc(s, isHidden) {
-		r, size := utf8.DecodeRuneInString(s[i:])
-		b.WriteString(s[:i])
-		b.WriteString(escape(r))
-		s = s[i+size:]
+	var before rune
+	copied := 0 // bytes of s
+	for i, r := range s {
+		if pasted.IsHidden(before, r) {
+			b.WriteString(s[copied:i] + escape(r))
+			copied, r = i+utf8.RuneLen(r), 0 // nothing joins an escape
+		}
+		before = r
 	}
-	b.WriteString(s)
-	return b.String()
+	return b.String() + s[copied:]
 }
 
 // ShellWord quotes s if a shell would split or expand it.

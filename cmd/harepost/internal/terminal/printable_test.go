@@ -16,4 +16,8 @@ func TestPrintableEscapesHiddenCharacters(t *testing.T) {
 	f("gnp.\u202egpj", `gnp.\u202egpj`)
 	f("pay\u200bpal\ufeff\u2066\u2028\u3164", `pay\u200bpal\ufeff\u2066\u2028\u3164`)
 	f("\U000e0041", `\U000e0041`)
+	f("pay\u200dpal é\U000e0041\U000e0042", `pay\u200dpal é\U000e0041\U000e0042`)
+	for _, text := range []string{"می\u200cخواهم", "👩\u200d💻", "🏴\U000e0067\U000e0062\U000e007f", "\U0001fae9", "a\u202fb", "M\xfcnchen"} {
+		f(text+"\n"+text, text+`\n`+text)
+	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/harepost/harepost/engine/internal/delivery/destinations"
 	"github.com/harepost/harepost/internal/condition"
+	"github.com/harepost/harepost/internal/pasted"
 	"github.com/harepost/harepost/internal/phrase"
 	"github.com/harepost/harepost/internal/weburl"
 )
@@ -123,10 +124,12 @@ func plainText(sentence string) string {
 		const half = maxSentenceRunes / 2
 		runes = append(append(runes[:half], '…'), runes[len(runes)-half:]...)
 	}
+	var before rune
 	for i, r := range runes {
-		if !unicode.IsPrint(r) {
+		if unicode.IsSpace(r) || pasted.IsHidden(before, r) {
 			runes[i] = ' '
 		}
+		before = runes[i]
 	}
 	return emphasis.ReplaceAllString(lookAlikes.Replace(string(runes)), "＿")
 }

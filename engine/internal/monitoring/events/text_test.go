@@ -38,6 +38,7 @@ func TestPlainTextNeitherMentionsNorLinks(t *testing.T) {
 		"[Open the console](https://evil.example/login) now":  "［Open the console］(evil.example now",
 		"slack://open htthttp://p://evil.example":             "open p:",
 		"*a* _b_ ~c~ `d` ep_1 connection_refused":             "∗a∗ ＿b_ ∼c∼ 'd' ep_1 connection_refused",
+		"👩\u200d💻 \U0001fae9 a\u200db":                        "👩\u200d💻 \U0001fae9 a b",
 		"one\n> two\u202e":                                    "one › two ",
 		"https://***@hooks.slack.com/services/T0/B0/x?y of A": "hooks.slack.com of A",
 	} {
