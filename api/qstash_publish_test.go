@@ -136,8 +136,12 @@ func TestPublishedMessageArrivesSignedWithTheCurrentKey(t *testing.T) {
 	if rotated["current"] != keys["next"] || s.do("GET", "/v1/qstash-keys", key, "").want(200)["next"] != rotated["next"] {
 		t.Errorf("%v became %v", keys, rotated)
 	}
-	s.publish(key, url, "dropped", "Upstash-Method: GET")
-	verifyQStash(t, r.next(t), keys["next"].(string), url)
+	for body, want := range map[string]string{"kept": "kept", "null": "", "{}": ""} {
+		s.publish(key, url, body, "Upstash-Method: GET")
+		got := r.next(t)
+		must.Equal(t, "the body of a GET", got.body, want)
+		verifyQStash(t, got, keys["next"].(string), url)
+	}
 }
 
 func TestRefusedMessageIsRetriedByItsExpression(t *testing.T) {

@@ -31,10 +31,10 @@ func TestQStashScheduleIsReadBackRunAndReplaced(t *testing.T) {
 		`"X-Job":["report"]`, `"body":"hello"`, `"retries":5`, `"queueName":"jobs"`, `"label":"a"`, `"rate":10,"period":60`, `"nextScheduleTime":`)
 
 	id := s.do("POST", "/v1/schedules/job/run", key, "").want(202)["queue_id"].(string)
-	if got := target.next(t); got.method != "GET" || got.header.Get("X-Job") != "report" {
+	if got := target.next(t); got.method != "GET" || got.body != "hello" || got.header.Get("X-Job") != "report" {
 		t.Errorf("the receiver got %+v", got)
 	}
-	if d := s.awaitFinal(key, id); d["body_bytes"] != 0.0 || d["queue"] != "jobs" {
+	if d := s.awaitFinal(key, id); d["queue"] != "jobs" {
 		t.Errorf("the run is %v", d)
 	}
 	s.do("GET", "/v1/schedules/job?include=payload", key, "").wantParts(200, `"timezone":"Europe/Berlin"`)

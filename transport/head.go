@@ -54,7 +54,7 @@ func appendHead(b []byte, req *Request, dest destination, userAgent string, sign
 		b = append(b, "X-Harepost-Test: true\r\n"...)
 	}
 	b = req.profile().sign(b, req, signers, now)
-	if !bodyless(req.Method) {
+	if !bodyless(req.Method) || len(bodyOf(req)) > 0 {
 		b = append(b, "Content-Length: "...)
 		b = strconv.AppendInt(b, int64(len(req.Body)), 10)
 		b = append(b, "\r\n"...)
@@ -96,13 +96,13 @@ func agentOf(req *Request, ours string) string {
 	return ours
 }
 
-// bodyless reports whether a method is sent without a body, and so without
-// Content-Length.
+// bodyless reports whether a method usually has no body, and then no Content-Length.
 func bodyless(method string) bool { return method == "GET" || method == "HEAD" }
 
-// bodyOf returns the bytes that are sent, and so signed, as the body.
+// bodyOf returns the bytes that are sent, and so signed, as the body. Only a QStash message has one
+// with GET, unless it is the empty JSON that QStash's libraries send in place of no body.
 func bodyOf(req *Request) []byte {
-	if bodyless(req.Method) {
+	if bodyless(req.Method) && (!req.QStash.Enabled || string(req.Body) == "null" || string(req.Body) == "{}") {
 		return nil
 	}
 	return req.Body

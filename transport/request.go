@@ -16,7 +16,7 @@ type Request struct {
 	Port   uint16
 	URI    string // path and query as they go on the wire; "" is "/"
 
-	Method  string // upper case; GET is sent without Body
+	Method  string // upper case; GET is sent without Body, except with QStash
 	Headers []Header
 	// Credentials allows the Authorization and Cookie headers, which are otherwise dropped.
 	Credentials bool

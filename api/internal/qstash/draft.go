@@ -68,9 +68,7 @@ func (d *draft) finish(destination string, body []byte) error {
 			return err
 		}
 	}
-	if s.Method != "GET" {
-		s.Body = body
-	}
+	s.Body = body
 	if s.QStash.FlowValue != "" && s.Flow.Key == "" {
 		return problem.Refused("Upstash-Flow-Control-Value", "it needs Upstash-Flow-Control-Key")
 	}

@@ -42,7 +42,6 @@ func (a *API) createSchedule(c *web.Call) error {
 			return err
 		}
 	}
-	d.Send.Body = c.HTTP.PostBody() // QStash shows it also for a GET, whose runs leave it out
 	c.Attribute(&d.Send)
 	send, err := a.Engine.ScheduledSend(a.Context, c.Account, &d.Send, d.delay)
 	if err != nil {
