@@ -263,7 +263,7 @@ func TestPublishRefusalsSayWhatToDo(t *testing.T) {
 	}
 }
 
-func TestNearMissOfAHeaderIsRefusedAndOtherHeadersAreIgnored(t *testing.T) {
+func TestUnknownHeaderIsRefusedUnlessItAsksForNothing(t *testing.T) {
 	t.Parallel()
 	s, key := startDev(t)
 	const url = "http://127.0.0.1:9999/"
@@ -276,6 +276,11 @@ func TestNearMissOfAHeaderIsRefusedAndOtherHeadersAreIgnored(t *testing.T) {
 		"Foward-X-Token": "Forward-X-Token", "Forwarded-X-Token": "Forward-X-Token", "Callback-Foward-X-Token": "Callback-Forward-X-Token",
 	} {
 		s.do("POST", "/v2/publish/"+url, key, "", "Upstash-"+written+": 1").refused(400, "Upstash-"+written, "did you mean Upstash-"+meant+"?")
+	}
+	for name, reason := range map[string]string{
+		"Priority": "it is unknown; remove it", "Callback-Flow-Control-Key": "a callback has no such option", "Callback-Workflow-Init": "Workflow",
+	} {
+		s.do("POST", "/v2/publish/"+url, key, "", "Upstash-"+name+": 1").refused(400, reason)
 	}
 	for _, name := range strings.Fields("Message-Id Retried Signature Topic-Name Schedule-Id Caller-Ip Region Telemetry-Sdk Feature-Set Callback-Feature-Set") {
 		s.publish(key, url, "", inAnHour, "Upstash-"+name+": 1")

@@ -2,7 +2,9 @@ package qstash
 
 import (
 	"bytes"
+	"slices"
 
+	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/api/internal/sendreq"
 	"github.com/harepost/harepost/engine"
 )
@@ -55,9 +57,26 @@ func (c *callbackDraft) readOption(field string, option, value []byte) (err erro
 	case "-Delay":
 		c.delay, err = readDuration(field, value, 0, c.api.Sends.MaxDelay)
 	default:
-		err = checkSpelling([]byte(field))
+		err = c.readOther(field, option, value)
 	}
 	return err
+}
+
+// readOther reads a header that is no option of a callback. The Python library writes the headers that a
+// callback is to forward without "Forward-", so it forwards those that cannot be meant as an option.
+func (c *callbackDraft) readOther(field string, option, value []byte) error {
+	name, isSeparate := bytes.CutPrefix(option, []byte("-"))
+	switch {
+	case bytes.HasPrefix(name, []byte("Workflow-")):
+		return errWorkflowHeader
+	case string(name) == "Feature-Set":
+		return nil
+	case !isSeparate || meantOption(field[len("Upstash-"):]) != "":
+		return unknownHeader([]byte(field))
+	case slices.Contains(options, string(name)):
+		return problem.Refused("header "+problem.Quote([]byte(field)), "a callback has no such option; remove it")
+	}
+	return c.forward(name, value)
 }
 
 // finishCallbacks adds the callbacks to the send. Options without a URL have no effect, since a

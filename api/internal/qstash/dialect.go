@@ -27,6 +27,9 @@ func (a *API) Dialect() *web.Dialect {
 	routes := a.routes()
 	for i := range routes {
 		routes[i].Access = apiKey
+		if routes[i].Flags&(message|takesJSON) == 0 {
+			routes[i].Handle = withoutBody(routes[i].Handle)
+		}
 	}
 	return &web.Dialect{
 		Root: root, Routes: routes, Find: find, LimitBody: a.limitBody, Begin: begin, Identify: a.identify, Authenticate: a.authenticate,
@@ -34,18 +37,31 @@ func (a *API) Dialect() *web.Dialect {
 	}
 }
 
-// message flags a route whose path ends in a destination, and whose body is a message's.
-const message = web.ForeignQuery
+// The flags of routes.
+const (
+	message   = web.ForeignQuery // its path ends in a destination, and its body is a message's
+	takesJSON = web.DialectFlag  // its handler reads the body, and refuses unknown fields
+)
+
+// withoutBody wraps the handler of a route that reads no body, so that a field is refused.
+func withoutBody(handle web.Handler) web.Handler {
+	return func(c *web.Call) error {
+		if err := c.CheckNoBody(); err != nil {
+			return err
+		}
+		return handle(c)
+	}
+}
 
 func (a *API) routes() []web.Route {
 	return []web.Route{
 		{Method: "POST", Path: "/v2/publish/{destination...}", Scope: web.Send, Handle: a.publish, Flags: message},
-		{Method: "POST", Path: batchPath, Scope: web.Send, Handle: a.publishBatch, Around: web.ReserveForwardedBatch},
+		{Method: "POST", Path: batchPath, Scope: web.Send, Handle: a.publishBatch, Flags: takesJSON, Around: web.ReserveForwardedBatch},
 		{Method: "GET", Path: "/v2/topics", Scope: web.Read, Handle: a.listGroups, Flags: web.LargeResponse},
 		{Method: "GET", Path: "/v2/topics/{name}", Scope: web.Read, Handle: a.getGroup},
 		{Method: "DELETE", Path: "/v2/topics/{name}", Scope: web.Full, Handle: a.deleteGroup},
-		{Method: "POST", Path: "/v2/topics/{name}/endpoints", Scope: web.Full, Handle: a.addEndpoints},
-		{Method: "DELETE", Path: "/v2/topics/{name}/endpoints", Scope: web.Full, Handle: a.removeEndpoints},
+		{Method: "POST", Path: "/v2/topics/{name}/endpoints", Scope: web.Full, Handle: a.addEndpoints, Flags: takesJSON},
+		{Method: "DELETE", Path: "/v2/topics/{name}/endpoints", Scope: web.Full, Handle: a.removeEndpoints, Flags: takesJSON},
 		{Method: "GET", Path: "/v2/keys", Scope: web.Full, Handle: GetKeys},
 		{Method: "POST", Path: "/v2/keys/rotate", Scope: web.Full, Handle: RotateKeys},
 		{Method: "POST", Path: "/v2/schedules/{destination...}", Scope: web.Full, Handle: a.createSchedule, Flags: message},
@@ -60,13 +76,13 @@ func (a *API) routes() []web.Route {
 		{Method: "GET", Path: "/v2/messages/{id}", Scope: web.Read, Handle: getMessage, Flags: web.LargeResponse},
 		{Method: "POST", Path: "/v2/messages/{id}/retry", Scope: web.Support, Handle: runMessage},
 		{Method: "DELETE", Path: "/v2/messages/{id}", Scope: web.Full, Handle: cancelMessage},
-		{Method: "DELETE", Path: "/v2/messages", Scope: web.Full, Handle: cancelMessages},
+		{Method: "DELETE", Path: "/v2/messages", Scope: web.Full, Handle: cancelMessages, Flags: takesJSON},
 		{Method: "GET", Path: "/v2/dlq", Scope: web.Read, Handle: listDeadLetters, Flags: web.LargeResponse},
 		{Method: "GET", Path: "/v2/dlq/{id}", Scope: web.Read, Handle: getDeadLetter, Flags: web.LargeResponse},
 		{Method: "DELETE", Path: "/v2/dlq/{id}", Scope: web.Full, Handle: deleteDeadLetter},
-		{Method: "DELETE", Path: "/v2/dlq", Scope: web.Full, Handle: deleteDeadLetters},
+		{Method: "DELETE", Path: "/v2/dlq", Scope: web.Full, Handle: deleteDeadLetters, Flags: takesJSON},
 		{Method: "POST", Path: "/v2/dlq/retry/{id}", Scope: web.Support, Handle: retryDeadLetter},
-		{Method: "POST", Path: "/v2/dlq/retry", Scope: web.Support, Handle: retryDeadLetters},
+		{Method: "POST", Path: "/v2/dlq/retry", Scope: web.Support, Handle: retryDeadLetters, Flags: takesJSON},
 		{Method: "GET", Path: "/v2/flowControl", Scope: web.Read, Handle: listFlows, Flags: web.LargeResponse},
 		{Method: "GET", Path: "/v2/flowControl/{key}", Scope: web.Read, Handle: getFlow},
 		{Method: "POST", Path: "/v2/flowControl/{key}/pause", Scope: web.Full, Handle: pauseFlow},
@@ -79,7 +95,7 @@ func (a *API) routes() []web.Route {
 		{Method: "GET", Path: "/v2/events", Scope: web.Read, Handle: listLog("events"), Flags: web.LargeResponse},
 		{Method: "POST", Path: "/v2/enqueue/{queue}/{destination...}", Scope: web.Send, Handle: a.enqueue, Flags: message},
 		{Method: "GET", Path: "/v2/queues", Scope: web.Read, Handle: a.listQueues},
-		{Method: "POST", Path: "/v2/queues", Scope: web.Full, Handle: a.upsertQueue},
+		{Method: "POST", Path: "/v2/queues", Scope: web.Full, Handle: a.upsertQueue, Flags: takesJSON},
 		{Method: "GET", Path: "/v2/queues/{name}", Scope: web.Read, Handle: a.getQueue},
 		{Method: "DELETE", Path: "/v2/queues/{name}", Scope: web.Full, Handle: a.deleteQueue},
 		{Method: "POST", Path: "/v2/queues/{name}/pause", Scope: web.Full, Handle: a.pauseQueue(true)},

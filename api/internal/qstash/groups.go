@@ -27,6 +27,9 @@ type groupJSON struct {
 	Endpoints []endpointJSON `json:"endpoints"`
 }
 
+// groupMembers may be in a request, because a program writes back the group that it has read.
+var groupMembers = fields.NamesOf[groupJSON]()
+
 type endpointJSON struct {
 	Name string `json:"name,omitzero"`
 	URL  string `json:"url"`
@@ -176,7 +179,9 @@ func (a *API) readEndpoints(c *web.Call, add bool) (endpoints []engine.GroupEndp
 	if len(endpoints) == 0 {
 		in.Field("endpoints").Fail(`needs at least one, as in {"endpoints":[{"url":"https://example.com/hook"}]}`)
 	}
-	return endpoints, in.Err()
+	in.Accept(groupMembers...)
+	_, err = in.Finish()
+	return endpoints, err
 }
 
 // checkEndpoint validates an endpoint's name, and parses its URL like a message's.

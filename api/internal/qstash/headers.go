@@ -22,8 +22,10 @@ func (d *draft) readHeader(name, value []byte) (err error) {
 	if !ours {
 		if string(name) == "Content-Type" {
 			d.contentType = value
+		} else if d.Item > 0 { // only a request has headers for other purposes
+			err = problem.Refused("header "+problem.Quote(name), "it would not be sent; remove it, or begin its name with Upstash-Forward-")
 		}
-		return nil
+		return err
 	}
 	if forwarded, ok := bytes.CutPrefix(option, []byte("Forward-")); ok {
 		return d.forward(forwarded, value)
@@ -72,7 +74,9 @@ func (d *draft) readHeader(name, value []byte) (err error) {
 			err = problem.Refused(string(name), "it is a header of POST /v2/schedules/{destination}; a queue takes a message at POST /v2/enqueue/{queue}/{destination}")
 		}
 	default:
-		err = checkSpelling(name)
+		if !isPassive(option) {
+			err = unknownHeader(name)
+		}
 	}
 	return err
 }

@@ -36,18 +36,21 @@ func stem(option string) string {
 	return strings.TrimSuffix(stemmer.Replace(strings.ToLower(option)), "s")
 }
 
-// checkSpelling refuses an unknown Upstash- header that is nearly a known one: its sender would rely
-// on it. It allows all others, because later libraries may add some, and a receiver may publish with
-// the headers that it got.
-func checkSpelling(header []byte) error {
-	option := header[len("Upstash-"):]
-	if bytes.HasPrefix(option, []byte("Telemetry-")) || string(option) == "Retried" || string(option) == "Schedule-Id" {
-		return nil
+// passiveOptions ask for nothing. Libraries add some, and a receiver may publish with the others, which it got.
+var passiveOptions = strings.Fields("Feature-Set Authorization Message-Id Retried Signature Topic-Name Endpoint-Name Schedule-Id Caller-Ip Region")
+
+// isPassive reports whether a header, without "Upstash-", is allowed although it has no effect.
+func isPassive(option []byte) bool {
+	return bytes.HasPrefix(option, []byte("Telemetry-")) || slices.Contains(passiveOptions, string(option))
+}
+
+// unknownHeader returns the error for an Upstash- header that the server cannot apply.
+func unknownHeader(header []byte) error {
+	reason := "it is unknown; remove it, or begin its name with Upstash-Forward- to send it to the destination"
+	if meant := meantOption(string(header[len("Upstash-"):])); meant != "" {
+		reason = "it is unknown; did you mean Upstash-" + meant + "?"
 	}
-	if meant := meantOption(string(option)); meant != "" {
-		return problem.Refused("header "+problem.Quote(header), "it is unknown; did you mean Upstash-"+meant+"?")
-	}
-	return nil
+	return problem.Refused("header "+problem.Quote(header), reason)
 }
 
 // meantOption returns the option that an unknown one resembles, or "".

@@ -16,6 +16,15 @@ func (c *Call) OptionalBody() *fields.Body {
 	return c.Body()
 }
 
+// CheckNoBody returns an error if the body asks for something. It is for a route that reads none.
+func (c *Call) CheckNoBody() error {
+	if body := c.HTTP.PostBody(); len(body) == 0 || string(body) == "null" {
+		return nil
+	}
+	_, err := c.Body().Finish()
+	return err
+}
+
 // RefuseFields returns an error if the optional body has a field.
 func (c *Call) RefuseFields(reason string) error {
 	in := c.OptionalBody()
