@@ -468,7 +468,7 @@ components:
         createdAt: {$ref: GivenTime, description: Its original time of creation; now by default}
       examples: [{uid: shop, name: Shop, createdAt: '2026-01-31T12:00:00Z'}]
     App:
-      x-go: svix.appJSON
+      x-go: rest.AppJSON
       allOf: [{$ref: AppPatch}]
       description: 'An application: one of your customers, with its endpoints and messages'
       properties: {provider: {$ref: ProviderName}}

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/harepost/harepost/api/internal/fields"
+	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine/fanout"
 )
@@ -63,4 +64,33 @@ func (c *Call) EnsureAppAt(ref string, given *fanout.App) (fanout.App, error) {
 	}
 	app, _, err = c.Engine.Catalog().CreateApp(c.Context, c.Account, *given, true)
 	return app, err
+}
+
+// AppJSON is an application in a response.
+type AppJSON struct {
+	ID              string            `json:"id" schema:"$ref: AppID"`
+	UID             *string           `json:"uid"`
+	Name            string            `json:"name"`
+	ThrottleRate    *int              `json:"throttleRate"`
+	RateLimit       *int              `json:"rateLimit"`
+	Metadata        map[string]string `json:"metadata"`
+	MovedTo         string            `json:"movedTo,omitzero" schema:"$ref: MovedTo"`
+	TokenGeneration uint64            `json:"tokenGeneration,omitzero" schema:"$ref: TokenGeneration"`
+	// Present if it is an inbox: its provider
+	Provider  string `json:"provider,omitzero" schema:"examples: [stripe]"`
+	CreatedAt Time   `json:"createdAt"` // When it was created
+	UpdatedAt Time   `json:"updatedAt"` // When it was last changed
+}
+
+// ShowApp returns app as a response has it.
+func ShowApp(app *fanout.App) AppJSON {
+	v := AppJSON{
+		ID: fanout.AppPrefix.Format(app.ID), UID: jsonenc.OrNull(app.UID), Name: app.Name,
+		ThrottleRate: jsonenc.OrNull(app.Rate), RateLimit: jsonenc.OrNull(app.Rate), Metadata: app.Metadata, MovedTo: app.MovedTo,
+		TokenGeneration: app.TokenGeneration, CreatedAt: Time(app.CreatedAt), UpdatedAt: Time(app.UpdatedAt),
+	}
+	if in := app.Inbox; in != nil {
+		v.Provider = in.Provider
+	}
+	return v
 }
