@@ -92,42 +92,6 @@ func TestDuplicateOfADeliveryThatWillNotArriveGetsAWarning(t *testing.T) {
 	s.do("POST", "/v2/schedules/"+url, key, "", "Upstash-Cron: "+leapDay, "Idempotency-Key: d").wantWarning(200, "Upstash-Schedule-Id")
 }
 
-func TestSvixObjectThatIsWrittenBackNamesWhatIsIgnored(t *testing.T) {
-	t.Parallel()
-	s, key := startSvix(t, nil)
-	const app, endpoint, url = "/api/v1/app/shop", "/api/v1/app/shop/endpoint/main", `"url":"http://localhost:19999/"`
-	f := func(method, path, body string, status int, warning string) {
-		t.Helper()
-		s.do(method, path, key, body).wantWarning(status, warning)
-	}
-	for _, name := range []string{"a", "b"} {
-		f("PUT", "/api/v1/event-type/"+name, `{"description":""}`, 201, "")
-	}
-	f("PUT", endpoint, `{`+url+`}`, 201, `does not have "main", and each repeat makes another one`)
-	f("PUT", endpoint, `{"uid":"main","filterTypes":["a"],"rateLimit":5,`+url+`}`, 201, "")
-	read := s.do("GET", endpoint, key, "").body
-	f("PUT", endpoint, read, 200, "")
-	f("PUT", endpoint, strings.Replace(read, `"filterTypes":["a"]`, `"filterTypes":["b"]`, 1), 200, "filterTypes is ignored, because eventTypes has")
-	f("PUT", endpoint, strings.Replace(read, `"eventTypes":["a"]`, `"eventTypes":null`, 1), 200, "eventTypes is ignored, because filterTypes has")
-	f("PATCH", endpoint, strings.Replace(read, `"rateLimit":5`, `"rateLimit":6`, 1), 200, "rateLimit is ignored")
-	s.do("GET", endpoint, key, "").wantParts(200, `"filterTypes":["a"]`, `"rateLimit":5`)
-	f("PATCH", endpoint, `{"headers":{"A":"b"}}`, 200, "headers is ignored")
-	f("PATCH", endpoint, `{"headers":{}}`, 200, "")
-	f("PATCH", "/api/v1/event-type/a", `{"featureFlag":"x","featureFlags":["y"]}`, 200, "featureFlag is ignored")
-
-	f("PUT", endpoint+"/headers", `{"headers":{"Authorization":"s3cret"}}`, 204, "")
-	f("PUT", endpoint+"/headers", `{"headers":{"A":"b"},"sensitive":["authorization"]}`, 204, "")
-	s.do("GET", endpoint+"/headers", key, "").wantParts(200, `"A":"b"`, `"sensitive":["Authorization"]`)
-	f("PUT", endpoint+"/headers", `{"headers":{"A":"b"}}`, 204, "the hidden header Authorization is removed")
-	f("PUT", endpoint+"/headers", `{"headers":{},"sensitive":["Authorization"]}`, 204, "does not have")
-
-	f("PUT", endpoint, `{`+url+`}`, 200, `the uid "main" is erased`)
-	f("PUT", app, `{"name":"Shop","uid":"shop","throttleRate":1,"rateLimit":2}`, 200, "rateLimit is ignored")
-	f("PUT", app, `{"name":"Shop"}`, 200, `the uid "shop" is erased`)
-	f("PUT", app, `{"name":"Shop"}`, 201, "each repeat makes another one")
-	f("PUT", "/ingest/api/v1/source/code", `{"name":"Code","type":"generic-webhook"}`, 201, "each repeat makes another one")
-}
-
 func TestPortalLinkSaysWhichScopeItNeeds(t *testing.T) {
 	t.Parallel()
 	s, key := startSvix(t, nil)
@@ -206,16 +170,7 @@ func TestIgnoredValuesAreNamed(t *testing.T) {
 		must.Equal(t, list, warnings(list+"?label=a&label=a"), "<nil>")
 	}
 
-	s.do("POST", "/api/v1/event-type", key, `{"name":"a","description":"","featureFlag":"beta","featureFlags":null}`).wantWarning(201, "")
-	s.do("POST", "/api/v1/event-type", key, `{"name":"c","description":"","featureFlag":null,"featureFlags":["beta"]}`).wantWarning(201, "")
-	s.do("PATCH", "/api/v1/event-type/a", key, `{"featureFlag":"beta","featureFlags":[]}`).wantWarning(200, "featureFlags is ignored")
-	s.do("PATCH", "/api/v1/event-type/a", key, `{"featureFlag":null,"featureFlags":["beta"]}`).wantWarning(200, "featureFlag is ignored")
-
-	const destinations = "/api/v1/app/shop/destination"
-	s.do("POST", destinations, key, `{"type":"pollingEndpoint","filterTypes":["a"]}`).wantWarning(201, "")
-	s.do("POST", destinations, key, `{"type":"pollingEndpoint","filterTypes":["a","b"]}`).wantWarning(201, `filterTypes is ignored, because the event type "b"`)
-	s.do("POST", destinations, key, `{"type":"pollingEndpoint","eventTypes":["b"]}`).want(422)
-
+	s.do("POST", "/api/v1/event-type", key, `{"name":"a","description":""}`).want(201)
 	const messages = "/api/v1/app/shop/msg"
 	s.do("POST", messages, key, `{"eventType":"a","payload":{"dry_run":true},"dryRun":"off"}`).wantWarning(202, "")
 	s.do("DELETE", "/api/v1/event-type/a", key, `{"dryRun":true}`).wantParts(400, "has no dry run")

@@ -92,7 +92,8 @@ func TestOnlyFullKeyCreatesApplicationAlongTheWay(t *testing.T) {
 	for scope, path := range map[string]string{"send": "/api/v1/app/%s/msg", "support": "/api/v1/auth/app-portal-access/%s"} {
 		key, _ := s.keyWith(full, `{"scope":"`+scope+`"}`)
 		call := func(uid string) *response {
-			return s.do("POST", fmt.Sprintf(path, uid), key, `{"eventType":"a","payload":{},"application":{"name":"a","uid":"`+uid+`"}}`)
+			message := map[string]string{"send": `"eventType":"a","payload":{},`}[scope]
+			return s.do("POST", fmt.Sprintf(path, uid), key, `{`+message+`"application":{"name":"a","uid":"`+uid+`"}}`)
 		}
 		if a := call("shop"); a.status/100 != 2 {
 			t.Errorf("%s, an application that exists: %d %s", scope, a.status, a.body)
@@ -260,8 +261,10 @@ func TestPortalTokenNeverExceedsItsKey(t *testing.T) {
 	s.do("POST", "/api/v1/app/shop/endpoint", full, `{"uid":"erp","url":"http://localhost:19999/"}`).want(201)
 	for scope, replayStatus := range map[string]int{"read": 403, "support": 202} {
 		key, id := s.keyWith(full, `{"scope":"`+scope+`"}`)
-		token := s.portalToken(key, "shop", `{"capabilities":["ViewEndpointSecret","ManageEndpoint","CreateAttempts"]}`)
-		for _, token := range []string{token, s.portalToken(key, "shop", `{}`)} {
+		const access = "/api/v1/auth/app-portal-access/shop"
+		s.do("POST", access, key, `{"capabilities":["ManageEndpoint"]}`).wantParts(403, "leave ManageEndpoint out")
+		token := s.portalToken(key, "shop", `{}`)
+		for _, token := range []string{token, s.portalToken(key, "shop", `{"capabilities":["ViewBase"]}`)} {
 			s.do("GET", endpoint, token, "").want(200)
 			s.do("GET", endpoint+"/secret", token, "").want(403)
 			s.do("PATCH", endpoint, token, `{}`).want(403)

@@ -29,7 +29,7 @@ func TestApplicationValidation(t *testing.T) {
 	}
 	s.do("GET", "/api/v1/app?limit=251", key, "").wantInvalid("query.limit")
 	s.do("GET", "/api/v1/app?order=up", key, "").wantCode(400, "generic_error", "order")
-	s.do("PATCH", "/api/v1/app/shop", key, `{"throttleRate":2,"rateLimit":3}`).wantParts(200, `"rateLimit":2`, `"name":"Shop"`)
+	s.do("PATCH", "/api/v1/app/shop", key, `{"throttleRate":2}`).wantParts(200, `"rateLimit":2`, `"name":"Shop"`)
 	s.do("PATCH", "/api/v1/app/shop", key, `{"throttleRate":null,"rateLimit":3}`).wantParts(200, `"throttleRate":3`)
 	s.do("PATCH", "/api/v1/app/shop", key, `{"throttleRate":null}`).wantParts(200, `"rateLimit":null`)
 }

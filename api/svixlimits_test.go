@@ -73,7 +73,7 @@ func TestSvixLimitsAreTheWiderOfCloudAndServer(t *testing.T) {
 		{newType, "name", names, badNames},
 		{eventType, "featureFlag", names, badNames},
 		{eventType, "featureFlags", values{`[]`, nameList(100, 256)}, values{`["a b"]`}},
-		{eventType, "groupName", values{text(256), text(257), `"a b"`}, values{"1"}},
+		{eventType, "groupName", values{text(256), `"a b"`}, values{"1", text(257)}},
 		{eventType, "schemas", values{
 			`{"1":{"minimum":0,"exclusiveMinimum":true,"properties":{"a":{"maximum":1,"exclusiveMaximum":false,"nullable":true}}}}`,
 			`{"1":{"$schema":"http://json-schema.org/draft-04/schema#","exclusiveMinimum":0,"required":[],"items":true}}`,

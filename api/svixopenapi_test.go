@@ -41,7 +41,7 @@ func svixOperations(t testing.TB) (all []svixOperation) {
 func TestSvixOpenAPIIsComplete(t *testing.T) {
 	t.Parallel()
 	for _, gap := range checkerOf(t, "/api/v1/").Gaps(byPlace(map[string][]string{
-		"limited by the request size": {"parameters.IdempotencyKey", "parameters.IfNoneMatch", "headers.AllowHeaders", "Transformations.rawPayload", "Transformations.headers", "EventTypeContent.groupName", "TypeImportIn.specRaw"},
+		"limited by the request size": {"parameters.IdempotencyKey", "parameters.IfNoneMatch", "headers.AllowHeaders", "Transformations.rawPayload", "Transformations.headers", "TypeImportIn.specRaw"},
 		"as an inbox has received it": {"RequestHeader.name", "RequestHeader.value", "RequestSample.headers", "RequestSample.bodyBytes",
 			"MessageRequest.query", "MessageRequest.headers", "MessageRequest.bodyBase64", "PolledMessage.headers", "PolledMessage.headers{}"},
 		"one of a list that grows":    {"InboxPatch.provider"},
@@ -159,10 +159,10 @@ func (sc *svixScene) visit(r *tour) {
 				try(own+"?"+p.Value.Name+"="+strings.Trim(fmt.Sprint(p.Value.Example), "[]"), op.example())
 			}
 		}
+		try(own+"?limit=1001", "{")
 		try(own, renamed())
 		try(own, op.example())
 		try(own, op.example())
-		try(own+"?limit=1001", "{")
 	}
 }
 
@@ -174,7 +174,10 @@ func TestEveryDocumentedSvixResponse(t *testing.T) {
 	r.general("/api/v1", slices.Sorted(maps.Keys(c.Operations())))
 	scene := startServer(t, Options{}, withScripts(t)).newSvixScene()
 	for _, path := range []string{"/filter/simulate", "/transformation/simulate", "/order/skip"} { // the visit expunges the message first
-		body := `{"msgId":"order-1","code":"function handler(w) { return w }"}`
+		body := `{"msgId":"order-1"}`
+		if path == "/transformation/simulate" {
+			body = `{"msgId":"order-1","code":"function handler(w) { return w }"}`
+		}
 		r.saw("POST", "/api/v1/app/{app}/endpoint/{endpoint}"+path, scene.do("POST", shopPath+"/endpoint/erp"+path, scene.key, body).status)
 	}
 	r.saw("GET", "/api/v1/app/{app}/conditions", scene.do("GET", shopPath+"/conditions?kind=late", scene.key, "").status)
@@ -313,8 +316,8 @@ func TestDocumentedSvixLimits(t *testing.T) {
 			sc.do(op.method, target, sc.key, "{}").wantInvalid("body." + name)
 		}
 		for name, field := range op.bodySchema().Properties {
-			// Only the response has warnings, where it shares its schema with the request. Releases have accepted any sensitive.
-			if name != "warnings" && name != "sensitive" {
+			// Only the response has warnings, where it shares its schema with the request.
+			if name != "warnings" {
 				sc.probeField(op, target, name, field.Value)
 			}
 		}

@@ -89,7 +89,7 @@ func TestCustomerChangeRestrictsEndpoint(t *testing.T) {
 	}
 	for method, path := range map[string]string{"POST": shopPath + "/endpoint", "PUT": erpPath} {
 		s.do("DELETE", erpPath, s.key, "").want(204)
-		s.do(method, path, customer, s.endpointBody(`"uid":"erp","trustUrl":true`)).wantParts(201, `"restricted":true`)
+		s.do(method, path, customer, s.endpointBody(`"uid":"erp","restricted":false`)).wantParts(201, `"restricted":true`)
 	}
 }
 
@@ -115,10 +115,10 @@ func TestOnlyExplicitRequestLiftsRestriction(t *testing.T) {
 		}
 	}
 	setURL(s.key, "/admin?v=2")
-	s.do("PATCH", erpPath, customer, s.endpointBody(`"trustUrl":true`)).wantParts(200, `"restricted":true`)
+	s.do("PATCH", erpPath, customer, s.endpointBody(`"trustUrl":true`)).wantInvalid("body.trustUrl")
 	s.do("PATCH", erpPath, s.key, `{"trustUrl":true}`).wantInvalid("body.trustUrl")
 	s.do("PATCH", erpPath, s.key, `{"restricted":false}`).wantParts(422, `"loc":["body","restricted"]`, "trustUrl")
-	s.do("PATCH", erpPath, customer, `{"restricted":false}`).wantParts(200, `"restricted":true`)
+	s.do("PATCH", erpPath, customer, `{"restricted":false}`).wantParts(422, "only the sender")
 	s.wantBlocked("public address")
 
 	s.approveERP()

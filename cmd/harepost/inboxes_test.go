@@ -113,7 +113,7 @@ func TestInboxCreationExplainsItsProvider(t *testing.T) {
 	}
 	rules := cmdtest.TempFile(t, "\ufeff"+`{"check":"token","header":"X-Token"}`)
 	mistyped := cmdtest.TempFile(t, `{"check":"token","header":"X-Token","event_type":"{body.type}"}`)
-	s.run("inboxes create c --secret x --rules "+mistyped, exit.Refused, "rules.event_type: is not a field")
+	s.run("inboxes create c --secret x --rules "+mistyped, exit.Refused, "rules.event_type: is not a known field")
 	var made client.Inbox
 	must.NoError(t, json.Unmarshal([]byte(s.run("inboxes create c --json --secret x --rules "+rules, exit.OK)), &made))
 	must.Equal(t, "the provider", made.Provider, "custom")

@@ -298,7 +298,7 @@ func (r Resource) CheckUIDs(collection, prefix, required string) {
 	for _, release := range []func(){
 		func() { byUID.Delete("").Is(204) },
 		func() { byUID.Put("", body, required, "two").Is(200) },
-		func() { byUID.Put("", "{%s}", required).Is(200).Has(`{"uid":null}`) },
+		func() { owner.Put("", "{%s}", required).Is(200).Has(`{"uid":null}`) },
 		func() { byUID.Patch("", `{"uid":null}`).Is(200) },
 	} {
 		byUID.Read("").Has(`{"id":%q}`, owner.ID)
@@ -318,10 +318,14 @@ func Reversed(keys []string) []string {
 	return keys
 }
 
-// AnyCreate is a valid body for applications, endpoints and messages.
-const AnyCreate = `{"name":"Shop","url":"` + UnusedURL + `","disabled":true,"eventType":"a","payload":{"n":1}}`
+// CreateBody returns a valid body for the route that creates an application, an endpoint or a message.
+func CreateBody(route string) string {
+	return map[string]string{
+		"app": `{"name":"Shop"}`, "endpoint": `{"url":"` + UnusedURL + `","disabled":true}`, "msg": `{"eventType":"a","payload":{"n":1}}`,
+	}[path.Base(route)]
+}
 
-// CreateRoutes returns the routes that accept anyCreate, with their statuses.
+// CreateRoutes returns the routes of CreateBody, with their statuses.
 func CreateRoutes(org Resource) map[string]int {
 	app := "/app/" + org.NewApp().ID
 	return map[string]int{"/app": 201, app + "/endpoint": 201, app + "/msg": 202}

@@ -170,6 +170,8 @@ func (r Response) checkConventions() {
 		}
 	}
 	for _, item := range items { // libraries 1.x and 2.x read different names
-		item.HasFields(Object{"rateLimit": item.Object["throttleRate"], "filterTypes": item.Object["eventTypes"]})
+		if item.Object["type"] != "pollingEndpoint" { // only 2.x has destinations
+			item.HasFields(Object{"rateLimit": item.Object["throttleRate"], "filterTypes": item.Object["eventTypes"]})
+		}
 	}
 }

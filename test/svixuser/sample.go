@@ -50,7 +50,7 @@ func WriteSample(org Resource, uid string) *Sample {
 	base := "/app/" + uid
 	s.Replays = map[string]Object{}
 	for route, status := range map[string]int{base + "/endpoint": 201, base + "/msg": 202} {
-		s.Replays[route] = org.Keyed(uid).Post(route, AnyCreate).Is(status).Object
+		s.Replays[route] = org.Keyed(uid).Post(route, CreateBody(route)).Is(status).Object
 	}
 	healthy.AwaitAttempts(4)
 	// The sample outlives its receivers, whose ports may then belong to other programs.
@@ -74,7 +74,7 @@ func (s *Sample) Check(t *testing.T, address string) {
 	org := APIAt(t, address, s.Token)
 	org.Retry503 = true
 	for route, want := range s.Replays {
-		org.Keyed(s.UID).Post(route, AnyCreate).HasFields(want)
+		org.Keyed(s.UID).Post(route, CreateBody(route)).HasFields(want)
 	}
 	for route, want := range s.Responses {
 		got := org.Read(route)

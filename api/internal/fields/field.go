@@ -44,6 +44,9 @@ func (f Field) Given() bool { return f.Raw != nil && f.Raw[0] != 'n' }
 // IsNull reports whether the field is present as null.
 func (f Field) IsNull() bool { return f.Present() && !f.Given() }
 
+// IsAlone reports whether the field is the only member of its object.
+func (f Field) IsAlone() bool { return f.Present() && len(f.parent.members) == 1 }
+
 // Fail records that the field is invalid. rule follows its name in the message: "must be ...".
 func (f Field) Fail(rule string) { f.parent.dialect.Fail(f, rule) }
 

@@ -1,7 +1,6 @@
 package fields
 
 import (
-	"bytes"
 	"iter"
 	"slices"
 	"strings"
@@ -92,18 +91,15 @@ func (o *Object) findAnyCase(name string, f *Field) {
 	}
 }
 
-// IgnoredTwin returns a warning if the object has both names of a field, with different values, so that Field
-// ignores one. A client that writes back what it has read may have changed just that one.
-func (o *Object) IgnoredTwin(name, twin string) (warning string) {
-	used, ignored := o.Field(name), o.Field(twin)
-	if !used.Given() {
-		used, ignored = ignored, used
+// Peek returns a field without reading it. The field stays unknown, and is never suggested.
+func (o *Object) Peek(name string) Field {
+	f := Field{parent: o, name: name}
+	for _, m := range o.members {
+		if string(m.Name) == name {
+			f.Raw = m.Value
+		}
 	}
-	withoutSpace := func(f Field) []byte { return bytes.Join(bytes.Fields(f.Raw), nil) }
-	if !used.Given() || !ignored.Present() || bytes.Equal(withoutSpace(used), withoutSpace(ignored)) {
-		return ""
-	}
-	return ignored.name + " is ignored, because " + used.name + " has another value: change both, or leave one out"
+	return f
 }
 
 // Has reports whether any of the names is present, even as null. A patch changes only such fields.

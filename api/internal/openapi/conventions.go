@@ -105,7 +105,7 @@ func commonInSvix(r *web.Route) common {
 	if mayBeStale(r) {
 		c.params = append(c.params, "Consistency")
 	}
-	if r.Doc.In != "" || r.Doc.OptionalIn != "" || slices.Contains(r.Doc.Params, "Limit") || slices.Contains(r.Doc.Params, "PollLimit") {
+	if r.Method != "GET" || slices.Contains(r.Doc.Params, "Limit") || slices.Contains(r.Doc.Params, "PollLimit") {
 		c.responses = append(c.responses, "Invalid")
 	}
 	// A PUT that can create its object misses only the application, unless it creates that too.

@@ -13,7 +13,7 @@ info:
 
     Each operation names in `x-scope` the scope that an API key needs. `full` covers every scope, and `support` also covers `read`. An application's token is also limited to the scope of the key that made it.
 
-    Unknown fields and parameters are ignored, and null counts as absent except in a PATCH. A path may end with a slash. HEAD works wherever GET does. An unknown path gets the response NotFound, an unsupported method MethodNotAllowed, and OPTIONS Preflight. Every response has the headers X-Request-Id and Access-Control-Allow-Origin, and most have Cache-Control: no-store. The exception is a request whose line and headers are too large or do not arrive: its error may be that of /v1, without Access-Control-Allow-Origin. The limits in this document are defaults, and server flags can change some of them.
+    An unknown field of a body gets 422, unless it is null or a response has shown it. Unknown parameters are ignored, and null counts as absent except in a PATCH. A path may end with a slash. HEAD works wherever GET does. An unknown path gets the response NotFound, an unsupported method MethodNotAllowed, and OPTIONS Preflight. Every response has the headers X-Request-Id and Access-Control-Allow-Origin, and most have Cache-Control: no-store. The exception is a request whose line and headers are too large or do not arrive: its error may be that of /v1, without Access-Control-Allow-Origin. The limits in this document are defaults, and server flags can change some of them.
 
     In a cluster, every node accepts every request and forwards it to the leader if necessary. X-Harepost-Node names the node that handled it. A stale read also has X-Harepost-Applied-Index and X-Harepost-Age-Ms.
 servers: [{url: /}]
@@ -78,7 +78,7 @@ components:
     IdempotencyKey:
       name: Idempotency-Key
       in: header
-      description: For 12 hours after a success, a request with the same key, token, path and query gets the first result and is not carried out again.
+      description: For 12 hours after a success, a request with the same key, token, path and query gets the first result and is not carried out again. Another message gets 409.
       schema: {type: string}
       example: order-1
     Consistency:
@@ -101,7 +101,7 @@ components:
       example: app_371bcYp4X4mq1XUsH5MbXDGinue
     ConditionKind: {name: kind, in: query, description: Only the conditions of this kind, schema: {type: string, pattern: '^[a-z_]{1,64}$'}, example: queue_paused}
     ConditionLimit: {name: limit, in: query, description: How many conditions of each kind and owner to list, schema: {type: integer, minimum: 1, maximum: 1000, default: 20}, example: 5}
-    Order: {name: order, in: query, description: The order by time of creation, schema: {type: string, enum: [ascending, descending]}, example: descending}
+    Order: {name: order, in: query, description: "The order by time of creation, or of event types by name", schema: {type: string, enum: [ascending, descending]}, example: descending}
     Before:
       name: before
       in: query
@@ -279,12 +279,12 @@ components:
       content: {application/json: {schema: {$ref: Error}}}
     MethodNotAllowed: {description: 'method_not_allowed: the path does not support the method.', headers: {Allow: {$ref: Allow}}, content: {application/json: {schema: {$ref: Error}}}}
     Timeout: {description: The request took too long to arrive., content: {application/json: {schema: {$ref: Error}}}}
-    Conflict: {x-status: 409, description: 'conflict: the uid or eventId is in use. event_type_exists: the name is in use.', content: {application/json: {schema: {$ref: Error}}}}
+    Conflict: {x-status: 409, description: 'conflict: the uid or eventId is in use, or another message has the Idempotency-Key. event_type_exists: the name is in use.', content: {application/json: {schema: {$ref: Error}}}}
     TooLarge:
       description: "payload_too_large: the body has more than 2 MiB, 16 MiB for an OpenAPI document, or 128 KiB with an application's token, which may send 896 KiB for a transformation."
       content: {application/json: {schema: {$ref: Error}}}
     Encoded: {description: 'The body is compressed: send it without Content-Encoding.', content: {application/json: {schema: {$ref: Error}}}}
-    Invalid: {x-status: 422, description: 'The body is not a JSON object, or a field or parameter is invalid.', content: {application/json: {schema: {$ref: Violations}}}}
+    Invalid: {x-status: 422, description: 'The body is not a JSON object, has an unknown field, or a field or parameter is invalid.', content: {application/json: {schema: {$ref: Violations}}}}
     RateLimited:
       x-status: 429
       description: "rate_limited: the account has sent too many messages, or an application's tokens have made too many requests. Those may make 1,000 GET requests in a row and then 50 a second, and 300 others and then one a second. They also have a small share of the server's processor time and memory, for which a request first waits, and a budget for the data that they store, which can take days to refill."
@@ -480,7 +480,7 @@ components:
       required: [data]
       properties: {data: {type: array, items: {$ref: App}, maxItems: 250, description: The items}}
       examples: [{data: [], iterator: null, prevIterator: null, done: true}]
-    TrustURL: {type: [boolean, 'null'], description: true lifts the restriction for the url of the same request. It has no effect with an application's token., examples: [true]}
+    TrustURL: {type: [boolean, 'null'], description: true lifts the restriction for the url of the same request. An application's token gets 422., examples: [true]}
     EndpointRoute:
       type: object
       description: Where an endpoint is, and which messages it receives
@@ -493,7 +493,7 @@ components:
         channels: {$ref: EndpointChannels}
         throttleRate: {$ref: Rate}
         rateLimit: {$ref: Rate, description: The older name of throttleRate, deprecated: true}
-        restricted: {$ref: Flag, description: 'A restricted endpoint reaches only public addresses and --portal-egress-allow, and no port of another protocol. In a request, true restricts it. False has no effect beside a url; without one, your PATCH of a restricted endpoint gets 422.'}
+        restricted: {$ref: Flag, description: 'A restricted endpoint reaches only public addresses and --portal-egress-allow, and no port of another protocol. In a request, true restricts it. False has no effect beside a url; without one, a PATCH of a restricted endpoint gets 422.'}
       examples: [{uid: erp, url: https://your-app.com/hooks}]
     EndpointState:
       type: object
@@ -508,12 +508,15 @@ components:
       type: object
       allOf: [{$ref: EndpointState}]
       description: The fields of an endpoint to change. All its fields together may take 64 KiB.
-      properties: {metadata: {$ref: Metadata}, trustUrl: {$ref: TrustURL}}
+      properties:
+        metadata: {$ref: Metadata}
+        trustUrl: {$ref: TrustURL}
+        headers: {type: [object, 'null'], additionalProperties: {type: [string, 'null'], maxLength: 4096}, maxProperties: 4096, description: 'The headers to set, as with patchEndpointHeaders. Not in Svix.', examples: [{X-Tenant: '17'}]}
       examples: [{uid: erp, url: https://your-app.com/hooks, metadata: null}]
     EndpointUpdate:
       type: object
       allOf: [{$ref: EndpointRoute}]
-      description: All settings of an endpoint. Its secret and its headers stay. It needs a url unless polling is true.
+      description: All settings of an endpoint. A new endpoint may have a secret, as in EndpointIn; an existing one refuses a secret that it does not have. It needs a url unless polling is true.
       if: {required: [polling]}
       else: {required: [url]}
       properties:
@@ -522,6 +525,7 @@ components:
         version: {type: [integer, 'null'], minimum: 1, maximum: 65535, description: Stored for older libraries; it has no effect.}
         metadata: {$ref: Metadata}
         trustUrl: {$ref: TrustURL}
+        headers: {$ref: Headers, description: 'Replaces the headers, except the hidden ones. If it is absent or empty, all stay.'}
       examples: [{uid: erp, url: https://your-app.com/hooks, description: Warehouse, disabled: false, version: 1}]
     EndpointIn:
       type: object
@@ -602,7 +606,7 @@ components:
       properties:
         filter: {$ref: Filter, description: "Default: the endpoint's"}
         literal: {type: [boolean, 'null'], description: 'Accepts a spelling that is otherwise refused as a probable mistake, such as * in an event type. It is not stored.'}
-        msgId: {$ref: OptionalName, description: The id or eventId of a stored message. It replaces the next four fields.}
+        msgId: {$ref: OptionalName, description: The id or eventId of a stored message. The next four fields must then be absent.}
         eventType: {$ref: Name, description: The event type of a message that is given here}
         payload: {type: object, description: Its payload}
         channels: {type: [array, 'null'], items: {$ref: Channel}, maxItems: 10, description: Its channels}
@@ -634,7 +638,7 @@ components:
       properties:
         code: {type: [string, 'null'], maxLength: 51200, minLength: 10, description: "Default: the endpoint's"}
         variables: {type: [object, 'null'], additionalProperties: {type: string, maxLength: 16384}, maxProperties: 4096, description: "Default: the endpoint's"}
-        msgId: {$ref: OptionalName, description: The id or eventId of a stored message. It replaces the next four fields.}
+        msgId: {$ref: OptionalName, description: The id or eventId of a stored message. The next four fields must then be absent.}
         eventType: {$ref: Name, description: The event type of a message that is given here}
         payload: {type: object, description: Its payload}
         channels: {type: [array, 'null'], items: {$ref: Channel}, maxItems: 10, description: Its channels}
@@ -789,8 +793,8 @@ components:
       properties:
         schemas: {$ref: Schemas}
         featureFlag: {$ref: OptionalName, description: Hides the type from applications' tokens that lack this flag}
-        featureFlags: {type: [array, 'null'], items: {$ref: Name}, maxItems: 100, examples: [[beta]], description: 'Flags of which a token needs one. The list takes precedence over featureFlag, which shows its first.'}
-        groupName: {type: [string, 'null'], description: "Its heading in the portal's catalog: a line of at most 256 bytes, or null. Any other text counts as null.", examples: [orders]}
+        featureFlags: {type: [array, 'null'], items: {$ref: Name}, maxItems: 100, examples: [[beta]], description: 'Flags of which a token needs one. featureFlag shows the first.'}
+        groupName: {type: [string, 'null'], maxLength: 256, description: "Its heading in the portal's catalog: a line of at most 256 bytes, or null", examples: [orders]}
       examples: [{featureFlag: beta}]
     EventTypePatch:
       type: object
@@ -860,7 +864,7 @@ components:
         rawPayload: {type: [string, 'null'], description: 'Text to deliver instead of payload, in any format'}
         headers:
           type: [object, array, string, number, boolean, 'null']
-          description: Only the member content-type, in upper or lower case, has an effect
+          description: 'The member content-type, in upper or lower case, sets that header. The others are only input for scripts.'
           properties:
             content-type: {type: [string, 'null'], maxLength: 256, examples: [text/xml], description: 'The Content-Type of every attempt, in printable ASCII. Default: application/json.'}
       examples: [{rawPayload: order=1, headers: {content-type: application/x-www-form-urlencoded}}]
@@ -1022,7 +1026,7 @@ components:
     Providers: {x-go: inboxes.providersJSON, description: The providers, examples: [{data: []}]}
     Rules:
       x-go: provider.Rules
-      description: How an inbox verifies and names the requests of a custom provider. An unknown field gets 422.
+      description: How an inbox verifies and names the requests of a custom provider.
       properties:
         header: {maxLength: 256}
         signedText: {maxLength: 256, description: 'For hmac, a template of {body}, {method}, {url}, {header.NAME}, and one of {timestamp}, {timestamp_ms} and {timestamp_iso}. Default: {body}.'}
@@ -1202,4 +1206,4 @@ components:
       properties: {database: {$ref: HealthPart}, queue: {$ref: HealthPart}, cache: {$ref: HealthPart}}
       examples: [{code: server_error, detail: shutting down}]
     Empty: {type: object, maxProperties: 0, description: An object without fields, examples: [{}]}
-    Ignored: {type: [object, 'null'], description: 'Any object. Its fields, such as sessionIds and expiry, have no effect.', examples: [{}]}
+    Revocation: {type: [object, 'null'], description: "It may have Svix's fields sessionIds and expiry, which have no effect.", examples: [{}]}

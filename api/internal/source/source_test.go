@@ -228,6 +228,7 @@ func TestBadRowsAreRefusedWithTheErrorsOfTheAPI(t *testing.T) {
 		{"", message + "}", "app is missing"},
 		{"nobody", message + "}", "not found"},
 		{"acme", `{"payload":{}}`, "eventType"},
+		{"acme", message + `,"deliver_at":"2031-01-01T00:00:00Z"}`, `deliver_at: is not a known field: did you mean "deliverAt"`},
 		{"acme", message + `,"eventId":"e1"}`, ""},
 		{"acme", message + `,"eventId":"e1"}`, `eventId "e1"`},
 		{"new", message + `,"application":{"name":"New","uid":"new"}}`, ""},

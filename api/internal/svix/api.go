@@ -270,7 +270,7 @@ func (a *API) handle(c *rest.Call, h rest.Handler) error {
 	return a.replays.once(c, func() error { return callHandler(c, h) })
 }
 
-// callHandler finds the application of the path and calls h.
+// callHandler finds the application of the path, refuses a body where the route documents none, and calls h.
 func callHandler(c *rest.Call, h rest.Handler) error {
 	if ref := c.PathValue("app"); ref != "" && c.App == nil && c.Route.Flags&rest.OwnLookup == 0 {
 		app, err := c.Engine.Catalog().App(c.Context, c.Account, ref)
@@ -278,6 +278,12 @@ func callHandler(c *rest.Call, h rest.Handler) error {
 			return err
 		}
 		c.App = &app
+	}
+	if doc := &c.Route.Doc; c.Route.Method != fasthttp.MethodGet && doc.In == "" && doc.OptionalIn == "" {
+		c.OptionalBody() // the handler reads no field, so every field is unknown
+		if err := c.Err(); err != nil {
+			return err
+		}
 	}
 	if c.App != nil && c.App.MovedTo != "" && c.Route.Flags&rest.ActsOnEndpoint != 0 {
 		if c.ByCustomer() { // the other server's address may be internal

@@ -49,6 +49,7 @@ func (im *importer) handle(c *rest.Call) error {
 	}
 	spec, raw := in.Field("spec"), in.Field("specRaw")
 	spec.RawObject()
+	in.AcceptIf(jsondec.IsDryRunName)
 	if raw.Given() && raw.Raw[0] != '"' {
 		raw.Fail("must be a string")
 	}

@@ -45,7 +45,7 @@ func (t *Tokens) portalRoutes() []rest.Route {
 		{Method: "POST", Path: "/auth/app/{app}/expire-all", Access: rest.Organization, Scope: web.Full, Handler: expireAll, Flags: rest.OwnLookup, Doc: web.Doc{
 			ID: "revokeAppTokens", Tag: "Tokens", Summary: "Revoke an application's tokens",
 			Description: "Revokes all of them immediately.",
-			Params:      []string{"IdempotencyKey"}, OptionalIn: "Ignored", Responses: []string{"Done"},
+			Params:      []string{"IdempotencyKey"}, OptionalIn: "Revocation", Responses: []string{"Done"},
 		}},
 		{Method: "POST", Path: "/auth/logout", Access: rest.ViewBase, Scope: web.Read, Handler: logout, Doc: web.Doc{
 			ID: "logout", Tag: "Tokens", Summary: "Revoke the request's token",
@@ -64,6 +64,7 @@ type portalAccessJSON struct {
 func (t *Tokens) portalAccess(c *rest.Call) error {
 	in := c.OptionalBody()
 	claims, given := readClaims(in, c.Now), rest.ReadNestedApp(in.Field("application"))
+	in.Accept("sessionId") // only for the sessionIds of expireAll
 	if err := c.Err(); err != nil {
 		return err
 	}
@@ -105,15 +106,16 @@ func (t *Tokens) limitToKey(c *rest.Call, claims *svixtoken.Claims) error {
 	if !k.ExpiresAt.IsZero() && k.ExpiresAt.Before(claims.ExpiresAt) {
 		claims.ExpiresAt = k.ExpiresAt
 	}
-	if c.Caller.Scope != web.Full {
-		if claims.Capabilities == nil {
-			claims.Capabilities = slices.Sorted(maps.Keys(rest.Capabilities))
-		}
-		asked := len(claims.Capabilities)
-		claims.Capabilities = slices.DeleteFunc(claims.Capabilities, func(name string) bool { return !c.May(rest.Capabilities[name]) })
-		if len(claims.Capabilities) < asked {
-			c.Warn("the portal cannot change endpoints, because this key has the scope " + string(c.Caller.Scope) + ": use a full key, or ask for readOnly")
-		}
+	if c.Caller.Scope == web.Full {
+		return nil
+	}
+	isBeyondKey := func(name string) bool { return !c.May(rest.Capabilities[name]) }
+	if i := slices.IndexFunc(claims.Capabilities, isBeyondKey); i >= 0 {
+		return c.Caller.RequireBecause(web.Full, "a portal can do only what its key can, so leave "+claims.Capabilities[i]+" out of capabilities")
+	}
+	if claims.Capabilities == nil {
+		claims.Capabilities = slices.DeleteFunc(slices.Sorted(maps.Keys(rest.Capabilities)), isBeyondKey)
+		c.Warn("the portal cannot change endpoints, because this key has the scope " + string(c.Caller.Scope) + ": use a full key, or ask for readOnly")
 	}
 	return nil
 }
@@ -155,7 +157,7 @@ func readCapabilities(in *fields.Object) []string {
 // expireAll revokes every token of an application immediately. Single tokens are not stored, so it
 // cannot spare any for the fields "sessionIds" and "expiry".
 func expireAll(c *rest.Call) error {
-	c.OptionalBody()
+	c.OptionalBody().Accept("sessionIds", "expiry")
 	if err := c.Err(); err != nil {
 		return err
 	}

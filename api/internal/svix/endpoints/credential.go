@@ -139,6 +139,8 @@ type mtlsConfigJSON struct {
 	ByCustomer bool `json:"byCustomer,omitzero" schema:"examples: [true]"`
 }
 
+var shownMTLS = rest.Shown{Names: fields.NamesOf[mtlsConfigJSON](), Doubtful: []string{"certificates"}, Mark: "expiresAt"}
+
 func showMTLS(c *rest.Call, e *fanout.Endpoint) *mtlsConfigJSON {
 	t := e.Credential.TLS
 	if t == nil {
@@ -163,7 +165,10 @@ func putMTLS(c *rest.Call) error {
 		return err
 	}
 	asked := credentialview.ReadTLS(in.Object)
-	keepsCA := asked.Identity != "" && !in.Field("ca").Given()
+	ca := in.Field("ca", "serverCaCert", "caCert") // the names in older libraries
+	asked.CA = ca.Text()
+	keepsCA := asked.Identity != "" && !ca.Given()
+	shownMTLS.Accept(in.Object)
 	return putPart(c, in, func(e *fanout.Endpoint, origins credential.Origins, byCustomer bool) (err error) {
 		if e.Target.Scheme != "https" {
 			return rest.Invalid(needsHTTPS, "body", "identity")
@@ -210,7 +215,7 @@ func putCA(c *rest.Call) error {
 // parsePart parses the body of a part. Call.Body runs first, because it words the errors of syntax and
 // limits the number of fields.
 func parsePart(c *rest.Call) (*fields.SecretBody, error) {
-	c.Body()
+	c.Body().AcceptIf(func([]byte) bool { return true }) // putPart checks the fields
 	if err := c.Err(); err != nil {
 		return nil, err
 	}
@@ -223,6 +228,11 @@ func putPart(c *rest.Call, in *fields.SecretBody, set func(e *fanout.Endpoint, o
 	given, byCustomer := in.Field("origins").Texts(), in.Field("byCustomer").Bool() || c.ByCustomer()
 	err := in.Err()
 	if err == nil {
+		for f := range in.Unknown() {
+			if f.Given() { // a SecretBody also lists those that are null
+				return rest.UnknownField(f, credential.CamelCase(f.Advice()))
+			}
+		}
 		err = changeHandling(c, func(e *fanout.Endpoint) (err error) {
 			origins := credential.Origins{credential.OriginOf(e.Target)}
 			if given != nil {

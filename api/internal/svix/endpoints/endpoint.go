@@ -1,7 +1,7 @@
 package endpoints
 
 import (
-	"bytes"
+	"cmp"
 	"slices"
 
 	"github.com/valyala/fasthttp"
@@ -9,7 +9,6 @@ import (
 	"github.com/harepost/harepost/api/internal/fields"
 	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/svix/rest"
-	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/fanout"
 )
 
@@ -104,14 +103,11 @@ func readNew(c *rest.Call, in *fields.Object) (e fanout.Endpoint, err error) {
 	if err := c.Err(); err != nil {
 		return e, err
 	}
-	if secret != "" {
-		if !c.May(rest.ManageEndpointSecret) {
-			return e, rest.ErrForbidden
-		}
-		e.Secrets = []account.Secret{{Text: secret, CreatedAt: c.Now}}
+	if err := setFirstSecret(c, &e, secret); err != nil {
+		return e, err
 	}
 	e.ByCustomer = c.ByCustomer()
-	if err := given.apply(c, &e); err != nil {
+	if err := cmp.Or(given.apply(c, &e), c.Err()); err != nil {
 		return e, err
 	}
 	given.restriction.apply(&e)
@@ -124,43 +120,20 @@ func patch(c *rest.Call) error   { return updateSettings(c, true) }
 
 func updateSettings(c *rest.Call, partial bool) error {
 	in := c.Body()
-	given, secret := readSettings(c, in, partial), in.Field("secret")
+	given, secret, headers := readSettings(c, in, partial), in.Field("secret"), readHeaders(in.Field("headers"), partial)
+	given.values.UID = c.UIDOrPath(given.values.UID, "endpoint", fanout.EndpointPrefix)
+	headers.keepsHidden = true // this route cannot list them as sensitive
 	e, created, err := update(c, !partial, given.restriction, func(c *rest.Call, e *fanout.Endpoint) error {
-		keepSecret(c, secret, e)
-		if err := c.KeepID(in, fanout.EndpointPrefix, e.ID, e.UID); err != nil {
+		// An endpoint is read without its headers, so typed clients write it back with none.
+		if err := cmp.Or(keepSecret(c, secret, e), given.apply(c, e)); err != nil || headers.isEmpty() {
 			return err
 		}
-		return given.apply(c, e)
+		return headers.apply(c, e)
 	})
 	if err != nil {
 		return err
 	}
-	if headers := in.Field("headers"); headers.Given() && bytes.ContainsRune(headers.Raw, ':') { // not an empty object
-		c.Warn("headers is ignored here: send it to the endpoint's /headers")
-	}
 	return jsonenc.Respond(c.HTTP, rest.CreatedOrOK(created), showEndpoint(c, &e))
-}
-
-// keepSecret gives a secret to the endpoint that a PUT creates, and ignores every other one. A program
-// may repeat the request that created the endpoint, with a placeholder or a secret from before a rotation.
-func keepSecret(c *rest.Call, f fields.Field, e *fanout.Endpoint) {
-	if f.TextIfAny() == "" {
-		return
-	}
-	secret, err := fanout.ParseSecret(f.Text())
-	mayChange := c.May(rest.ManageEndpointSecret)
-	mayCompare := mayChange || c.May(rest.ViewEndpointSecret) // or the warning would confirm a guess
-	switch {
-	case len(e.Secrets) > 0 && mayCompare && e.Secrets[0].Text == secret:
-	case len(e.Secrets) > 0:
-		c.Warn(f.Ignore("cannot be changed here: leave it out, or send it as key to the endpoint's /secret/rotate"))
-	case !mayChange:
-		c.Warn("the endpoint has got a random secret, because this token may not choose one")
-	case err != nil:
-		c.Warn("the endpoint has got a random secret, because the given one is not valid: " + err.Error())
-	default:
-		e.Secrets = []account.Secret{{Text: secret, CreatedAt: c.Now}}
-	}
 }
 
 // update changes the endpoint of the path if the request is valid, and maintains its restriction.
@@ -171,19 +144,19 @@ func update(c *rest.Call, upsert bool, asked restriction, change func(*rest.Call
 	var old fanout.Endpoint
 	e, created, err = c.Engine.Catalog().UpdateEndpoint(c.Context, c.Account, c.App.ID, c.PathValue("endpoint"), upsert, func(e *fanout.Endpoint) error {
 		if asked.mistaken && e.ByCustomer {
-			return errNeedsTrustURL
+			return cannotLift(c)
 		}
 		old = *e
 		old.Headers = slices.Clone(e.Headers)
-		if err := change(c, e); err != nil {
+		if err := cmp.Or(change(c, e), c.Err()); err != nil {
 			return err
 		}
 		restrictIfSteered(c, &old, e)
 		asked.apply(e)
 		return nil
 	})
-	if err == nil && upsert {
-		c.WarnOfMissingUID("endpoint", fanout.EndpointPrefix, old.UID, e.UID)
+	if err == nil {
+		c.WarnOfErasedUID(old.UID, e.UID)
 	}
 	if err == nil && !isReachedAlike(&old, &e) {
 		c.Warn(BlockedWarning(c, &e, true))

@@ -58,6 +58,7 @@ func putFilter(c *rest.Call) error {
 		field.Required()
 	}
 	parsed := readFilter(field)
+	in.Accept("warnings") // of getFilter
 	err := changeHandling(c, func(e *fanout.Endpoint) error {
 		if err := checkSpelling(parsed, e.Filter, literal); err != nil {
 			return err
@@ -90,6 +91,7 @@ func simulateFilter(c *rest.Call, e *fanout.Endpoint) error {
 		f = readFilter(field)
 	}
 	literal := readLiteral(in)
+	in.Accept("warnings") // of getFilter
 	m, err := readSample(c, in)
 	if err != nil {
 		return err
@@ -115,6 +117,11 @@ func readSample(c *rest.Call, in *fields.Object) (m fanout.Message, err error) {
 	if ref := rest.ReadName(in.Field("msgId")); ref != "" {
 		if c.Caller.NoPayloads {
 			return m, errNoSample
+		}
+		for _, name := range []string{"eventType", "payload", "channels", "transformationsParams"} {
+			if f := in.Field(name); f.Given() {
+				f.Fail("must be left out beside msgId, whose message has its own")
+			}
 		}
 		if err := c.Err(); err != nil {
 			return m, err

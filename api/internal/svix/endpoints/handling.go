@@ -5,6 +5,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"github.com/harepost/harepost/api/internal/fields"
 	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/svix/rest"
 	"github.com/harepost/harepost/api/internal/web"
@@ -186,6 +187,8 @@ type formatSecretJSON struct {
 	OldKeyExpiresAt rest.Time `json:"oldKeyExpiresAt,omitzero"`
 }
 
+var shownFormatSecret = rest.Shown{Names: fields.NamesOf[formatSecretJSON](), Doubtful: []string{"header", "oldKeyExpiresAt"}, Mark: "enabled"}
+
 func getFormatSecret(c *rest.Call, e *fanout.Endpoint) error {
 	format, err := c.Engine.Receivers().SignatureFormat(c.Account)
 	if err != nil {
@@ -205,6 +208,7 @@ func putFormatSecret(c *rest.Call) error {
 	if n := len(change.Text); field.Given() && (n == 0 || n > sigformat.MaxSecretBytes) {
 		field.Fail(fmt.Sprintf("must have 1 to %d bytes, not %d", sigformat.MaxSecretBytes, n))
 	}
+	shownFormatSecret.Accept(in)
 	if err := c.Err(); err != nil {
 		return err
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/harepost/harepost/api/internal/fields"
 	"github.com/harepost/harepost/api/internal/jsonenc"
+	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/api/internal/svix/rest"
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/engine/fanout"
@@ -80,9 +81,8 @@ func getHeaders(c *rest.Call) error {
 func replaceHeaders(c *rest.Call) error {
 	in := c.Body()
 	change := readHeaders(in.Field("headers").Required(), false)
-	if sensitive := in.Field("sensitive"); sensitive.Given() && sensitive.Raw[0] == '[' { // releases have accepted any value
-		change.kept = []string{}
-		sensitive.Each("a list", func(name fields.Field) { change.kept = append(change.kept, strings.ToLower(name.TextIfAny())) })
+	if sensitive := in.Field("sensitive"); sensitive.Given() {
+		change.kept = append([]string{}, rest.ReadSet(sensitive, 0, maxHeaders, readHeaderName)...)
 	}
 	_, _, err := update(c, false, restriction{}, change.apply)
 	return c.NoContent(err)
@@ -96,6 +96,7 @@ func patchHeaders(c *rest.Call) error {
 	}
 	change := readHeaders(headers, true)
 	change.removed = append(change.removed, rest.ReadSet(deleted, 0, maxHeaders, readHeaderName)...)
+	in.Accept("sensitive") // a patch keeps those anyway
 	_, _, err := update(c, false, restriction{}, change.apply)
 	return c.NoContent(err)
 }
@@ -117,9 +118,16 @@ type headerChange struct {
 	removed []string
 	set     []engine.Header
 
-	// kept has the names in lower case that a replacement lists as sensitive, as getHeaders has returned
-	// them. They keep their values. It is nil without such a list.
-	kept []string
+	masked []string // the names whose value is a mask; they keep their values
+
+	// kept has the names that a replacement lists as sensitive, as getHeaders has returned them. They keep
+	// their values. It is nil without such a list.
+	kept        []string
+	keepsHidden bool // as if kept had all hidden headers
+}
+
+func (change *headerChange) isEmpty() bool {
+	return len(change.removed)+len(change.set)+len(change.masked) == 0
 }
 
 func readHeaders(f fields.Field, partial bool) *headerChange {
@@ -137,6 +145,8 @@ func readHeaders(f fields.Field, partial bool) *headerChange {
 			field.Fail("must not contain a line break or another control character")
 		case utf8.RuneCountInString(value) > maxHeaderValueChars:
 			field.Fail(fmt.Sprintf("must have at most %d characters", maxHeaderValueChars))
+		case value == weburl.Masked:
+			change.masked = append(change.masked, name)
 		default:
 			change.set = append(change.set, engine.Header{Name: name, Value: value})
 		}
@@ -145,6 +155,11 @@ func readHeaders(f fields.Field, partial bool) *headerChange {
 }
 
 func (change *headerChange) apply(c *rest.Call, e *fanout.Endpoint) error {
+	for _, name := range change.masked {
+		if !hasHeader(e.Headers, name) {
+			return rest.Invalid("has "+weburl.Masked+" in place of a value: give the value", "body", "headers", problem.Clip([]byte(name)))
+		}
+	}
 	if !change.partial {
 		e.Headers = slices.DeleteFunc(e.Headers, func(h engine.Header) bool { return !change.keeps(c, h) })
 	}
@@ -171,7 +186,8 @@ func (change *headerChange) apply(c *rest.Call, e *fanout.Endpoint) error {
 
 // keeps reports whether a header outlasts a replacement. It warns of the loss of one that the caller could not read.
 func (change *headerChange) keeps(c *rest.Call, h engine.Header) bool {
-	if isProtected(c, h) || slices.Contains(change.kept, strings.ToLower(h.Name)) {
+	isNamed := slices.ContainsFunc(slices.Concat(change.kept, change.masked), func(name string) bool { return strings.EqualFold(name, h.Name) })
+	if isNamed || isProtected(c, h) || change.keepsHidden && isHidden(c, h) {
 		return true
 	}
 	if change.kept == nil && isHidden(c, h) && !hasHeader(change.set, h.Name) {

@@ -3,6 +3,7 @@ package endpoints
 import (
 	"github.com/valyala/fasthttp"
 
+	"github.com/harepost/harepost/api/internal/fields"
 	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/api/internal/svix/rest"
@@ -17,6 +18,8 @@ type orderJSON struct {
 	Waiting      int        `json:"waiting" schema:"$ref: Count"`           // The messages behind it
 	WaitingExact bool       `json:"waitingExact"`                           // False if the count has stopped at its bound
 }
+
+var shownOrder = rest.Shown{Names: fields.NamesOf[orderJSON]()}
 
 // firstJSON is the message whose turn it is.
 type firstJSON struct {
@@ -61,6 +64,7 @@ func putOrder(c *rest.Call) error {
 	if onFailure != "" && onFailure != "block" && onFailure != "skip" {
 		field.Fail("must be block or skip, not " + problem.Quote([]byte(onFailure)))
 	}
+	shownOrder.Accept(in)
 	return changeHandling(c, func(e *fanout.Endpoint) error {
 		e.Ordered, e.SkipFailed = ordered, ordered && onFailure == "skip"
 		return nil

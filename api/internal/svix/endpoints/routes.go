@@ -44,7 +44,7 @@ func Routes() []rest.Route {
 		}},
 		{Method: "PUT", Path: one, Access: rest.ManageEndpoint, Scope: web.Full, Handler: replace, Flags: rest.ActsOnEndpoint, Doc: web.Doc{
 			ID: "replaceEndpoint", Tag: "Endpoints", Summary: "Replace or create an endpoint",
-			Description: "Absent fields get their defaults. A new endpoint takes its uid from the body, not from the path. It is restricted if the path may " +
+			Description: "Absent fields get their defaults. Without a uid in the body, a uid in the path counts. A new endpoint is restricted if the path may " +
 				"have named a restricted endpoint before.",
 			In: "EndpointUpdate", Out: web.Out(200, "Endpoint", "The endpoint").Or(201, "Endpoint", "The endpoint"),
 			Responses: []string{"Conflict", "StorageFull"},
@@ -116,7 +116,7 @@ func Routes() []rest.Route {
 		}},
 		{Method: "PUT", Path: oneOperational, Access: rest.Organization, Scope: web.Full, Handler: operational(replace), Doc: web.Doc{
 			ID: "replaceOperationalEndpoint", Tag: "Operational webhooks", Summary: "Replace or create an operational endpoint",
-			Description: "Absent fields get their defaults. A new endpoint takes its uid from the body, not from the path. It is restricted if the path may " +
+			Description: "Absent fields get their defaults. Without a uid in the body, a uid in the path counts. A new endpoint is restricted if the path may " +
 				"have named a restricted endpoint before.",
 			In: "EndpointUpdate", Out: web.Out(200, "Endpoint", "The endpoint").Or(201, "Endpoint", "The endpoint"),
 			Responses: []string{"Conflict", "StorageFull"},

@@ -2,6 +2,7 @@ package endpoints
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -10,7 +11,9 @@ import (
 	"github.com/harepost/harepost/api/internal/fields"
 	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/svix/rest"
+	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/internal/weburl"
 )
 
 // defaultGrace is how long the old secret still signs after a rotation.
@@ -20,6 +23,8 @@ type secretJSON struct {
 	Key string `json:"key" schema:"pattern: '^(whsec|whpk)_[A-Za-z0-9+/]+=*$'"` // The HMAC secret, or the public key for Ed25519
 	signingJSON
 }
+
+var shownSecret = rest.Shown{Names: fields.NamesOf[secretJSON](), Doubtful: []string{"keyType", "oldKeyExpiresAt"}, Mark: "key"}
 
 func getSecret(c *rest.Call) error {
 	e, err := Find(c)
@@ -53,6 +58,7 @@ func showSigning(e *fanout.Endpoint, now time.Time) signingJSON {
 func rotateSecret(c *rest.Call) error {
 	in := c.OptionalBody()
 	key, grace := readSecret(in.Field("key")), rest.ReadGrace(in, defaultGrace)
+	shownSecret.Accept(in)
 	if err := c.Err(); err != nil {
 		return err
 	}
@@ -82,4 +88,38 @@ func readSecret(f fields.Field) string {
 		f.Fail("is not valid: " + err.Error())
 	}
 	return secret
+}
+
+// setFirstSecret gives a new endpoint the secret of its request, unless that is "".
+func setFirstSecret(c *rest.Call, e *fanout.Endpoint, secret string) error {
+	switch {
+	case secret == "":
+	case !c.May(rest.ManageEndpointSecret):
+		return rest.ErrForbidden
+	default:
+		e.Secrets = []account.Secret{{Text: secret, CreatedAt: c.Now}}
+	}
+	return nil
+}
+
+// keepSecret gives a secret to the endpoint that a PUT creates, and refuses to change an existing one.
+// That would undo a rotation whenever a program repeats the request that created the endpoint.
+func keepSecret(c *rest.Call, f fields.Field, e *fanout.Endpoint) error {
+	text := f.Text()
+	secret, _ := fanout.ParseSecret(text)
+	index := -1
+	if c.May(rest.ManageEndpointSecret) || c.May(rest.ViewEndpointSecret) { // or the response would confirm a guess
+		index = slices.IndexFunc(e.Secrets, func(s account.Secret) bool {
+			return s.LiveAt(c.Now) && (s.Text == secret || fanout.PublicSecret(s.Text) == text)
+		})
+	}
+	isWrittenBack := (index > 0 || strings.Contains(text, weburl.Masked)) && !f.IsAlone()
+	switch {
+	case text == "" || index == 0 || isWrittenBack:
+	case len(e.Secrets) == 0:
+		return setFirstSecret(c, e, readSecret(f))
+	default:
+		f.Fail("cannot be changed here: leave it out, or send it as key to the endpoint's /secret/rotate")
+	}
+	return nil
 }

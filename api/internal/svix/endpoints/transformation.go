@@ -47,6 +47,8 @@ type transformationJSON struct {
 	*authorJSON      // nil without a script
 }
 
+var shownScript = rest.Shown{Names: fields.NamesOf[transformationJSON]()}
+
 func getTransformation(c *rest.Call, e *fanout.Endpoint) error {
 	s := scriptOf(e)
 	v := transformationJSON{jsonenc.OrNull(s.Code), s.Enabled, s.Variables, rest.Time(s.UpdatedAt), false, nil}
@@ -73,6 +75,10 @@ func readScript(c *rest.Call, in *fields.Object) (apply func(*script.Script)) {
 	if n := len(jsonenc.Append(nil, variables)); n > script.MaxVariablesBytes {
 		variablesField.Fail(fmt.Sprintf("has %d bytes as JSON; the limit is %d", n, script.MaxVariablesBytes))
 	}
+	if hidden := in.Peek("hidden"); hidden.Bool() && (codeField.IsNull() || variablesField.IsNull()) {
+		hidden.Fail("marks code and variables as withheld, and their null would erase them: leave those out")
+	}
+	shownScript.Accept(in)
 	setAuthors := readAuthor(c, in)
 	return func(s *script.Script) {
 		old := *s

@@ -1,8 +1,10 @@
 package messages
 
 import (
+	"bytes"
 	"cmp"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/valyala/fasthttp"
@@ -47,15 +49,10 @@ func create(c *rest.Call) error {
 		}
 	}
 	given.Traceparent, given.KeyID = c.Traceparent(), c.Maker()
-	m, replayed, err := c.Engine.Messages().Create(c.Context, c.Account, c.PathValue("app"), &given, retention, c.Idempotency)
+	m, _, err := c.Engine.Messages().Create(c.Context, c.Account, c.PathValue("app"), &given, retention, c.Idempotency)
 	if err != nil {
 		c.IsDuplicate = errors.Is(err, fanout.ErrEventIDInUse)
 		return err
-	}
-	if replayed && shown == withContent { // the first request may have had a larger payload
-		if err := reserveResponse(c, len(m.Payload)); err != nil {
-			return err
-		}
 	}
 	jsonenc.WriteAppended(c.HTTP, fasthttp.StatusAccepted, func(b []byte) []byte { return appendMessage(b, &m, shown) })
 	return nil
@@ -118,14 +115,32 @@ func readMessage(in *fields.Object, now time.Time) (fanout.Message, time.Duratio
 		EventID:   rest.InPath(eventID, rest.ReadUID(eventID, fanout.MessagePrefix)),
 		Channels:  rest.ReadChannels(in.Field("channels")),
 		Tags:      rest.ReadSet(in.Field("tags"), 0, maxTags, rest.ReadTag),
-		Payload:   in.Field("payload", "data").Required().RawObject(),
+		Payload:   readPayload(in),
 	}
 	readParams(in.Field("transformationsParams"), &m)
 	days := cmp.Or(in.Field("payloadRetentionPeriod").Int(1, maxRetentionDays), maxRetentionDays)
 	m.DeliverAt = readDeliverAt(in.Field("deliverAt"), now, time.Duration(days)*day)
 	// Svix wants only one of the two, but a library may add the default period by itself.
 	hours := cmp.Or(in.Field("payloadRetentionHours").Int(1, 24*maxRetentionDays), 24*days)
+	rest.CheckID(in, fanout.MessagePrefix, fanout.ID{}, m.EventID)
+	shownMessage.Accept(in)
 	return m, time.Duration(min(hours, 24*days)) * time.Hour
+}
+
+// shownMessage has the fields of a message in every list.
+var shownMessage = func() rest.Shown {
+	names := slices.Concat(fields.NamesOf[endpointMessageJSON](), fields.NamesOf[polledJSON]())
+	doubtful := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return name == "id" || name == "timestamp" })
+	return rest.Shown{Names: names, Doubtful: doubtful, Mark: "timestamp"}
+}()
+
+// readPayload reads the payload, whose older name is data.
+func readPayload(in *fields.Object) []byte {
+	payload, data := in.Field("payload", "data"), in.Peek("data")
+	if data.Given() && !bytes.Equal(data.Raw, payload.Raw) {
+		data.Fail("is another name for payload, which has a different value: leave one out")
+	}
+	return payload.Required().RawObject()
 }
 
 // readDeliverAt reads the time of a scheduled message, which must leave time for a resend within

@@ -20,6 +20,7 @@ func readParams(f fields.Field, m *fanout.Message) {
 		return
 	}
 	params := f.Object()
+	params.AcceptIf(func([]byte) bool { return true })
 	if m.ScriptParams = f.RawObject(); len(m.ScriptParams) <= len("{}") {
 		m.ScriptParams = nil
 	}

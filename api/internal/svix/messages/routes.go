@@ -18,7 +18,7 @@ func Routes() []rest.Route {
 		{Method: "POST", Path: app + "/msg", Access: rest.Organization, Scope: web.Send, Handler: create, Flags: rest.OwnLookup | rest.OwnIdempotency | web.ParsedOnce, Doc: web.Doc{
 			ID: "createMessage", Tag: "Messages", Summary: "Create a message",
 			Description: "When the response arrives, the message is stored with a delivery for each matching endpoint. It counts as one send against the " +
-				"account's rate limit.",
+				"account's rate limit. Another message under a used Idempotency-Key gets 409.",
 			Params: []string{"WithContent", "IdempotencyKey"}, In: "MessageIn", Out: web.Out(202, "Message", "The message"),
 			Responses: []string{"Conflict", "RateLimited", "StorageFull"},
 		}},

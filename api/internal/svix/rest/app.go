@@ -10,10 +10,22 @@ import (
 	"github.com/harepost/harepost/engine/fanout"
 )
 
-// ReadApp reads the fields of an application. The name is required unless the object is a patch.
-func ReadApp(o *fields.Object, patch bool) fanout.App {
-	name := o.Field("name")
-	if patch {
+var shownApp = Shown{Names: fields.NamesOf[AppJSON](), Doubtful: []string{"provider", "movedTo"}, Mark: "rateLimit"}
+
+// An AppChange has the fields of an application in a request.
+type AppChange struct {
+	Name, UID string
+	metadata  map[string]string
+	rate      Twins[int]
+
+	in      *fields.Object
+	partial bool // absent fields keep their values
+}
+
+// ReadApp reads the fields of an application. The name is required unless the object is partial.
+func ReadApp(in *fields.Object, partial bool) *AppChange {
+	name := in.Field("name")
+	if partial {
 		name.NotNull()
 	} else {
 		name.Required()
@@ -21,12 +33,30 @@ func ReadApp(o *fields.Object, patch bool) fanout.App {
 	if string(name.Raw) == `""` {
 		name.Fail("must not be empty")
 	}
-	return fanout.App{
-		Name:     ReadText(name),
-		UID:      ReadUID(o.Field("uid"), fanout.AppPrefix),
-		Rate:     ReadRate(o.Field("throttleRate", "rateLimit")),
-		Metadata: ReadMetadata(o.Field("metadata")),
+	shownApp.Accept(in)
+	return &AppChange{
+		Name: ReadText(name), UID: ReadUID(in.Field("uid"), fanout.AppPrefix), rate: ReadRate(in),
+		metadata: ReadMetadata(in.Field("metadata")), in: in, partial: partial,
 	}
+}
+
+// Apply changes an application, whose id has the prefix p in responses. Its errors go to Call.Err.
+func (ch *AppChange) Apply(app *fanout.App, p fanout.Prefix) {
+	CheckID(ch.in, p, app.ID, app.UID, ch.UID)
+	app.Rate = ch.rate.Resolve(app.Rate, app.UpdatedAt, ch.partial)
+	if !ch.partial {
+		app.Name, app.UID, app.Metadata = ch.Name, ch.UID, ch.metadata
+		return
+	}
+	fields.Patch(ch.in, &app.Name, ch.Name, "name")
+	fields.Patch(ch.in, &app.UID, ch.UID, "uid")
+	fields.Patch(ch.in, &app.Metadata, ch.metadata, "metadata")
+}
+
+// New is Apply for a new application.
+func (ch *AppChange) New(p fanout.Prefix) (app fanout.App) {
+	ch.Apply(&app, p)
+	return app
 }
 
 // ReadNestedApp reads a nested application, or returns nil.
@@ -34,7 +64,7 @@ func ReadNestedApp(f fields.Field) *fanout.App {
 	if f.RawObject() == nil {
 		return nil
 	}
-	return new(ReadApp(f.Object(), false))
+	return new(ReadApp(f.Object(), false).New(fanout.AppPrefix))
 }
 
 // EnsureApp returns the application of the path. If the path has an unknown uid, it creates the

@@ -15,12 +15,14 @@ import (
 // maxMembers bounds the memory for one parsed object or list. Payloads are not parsed this way.
 const maxMembers = 4096
 
-// Body parses the request's body, which must be a JSON object. Its errors go to Err, and unread
-// fields are ignored.
+// Body parses the request's body, which must be a JSON object. Its errors and unknown fields go to Err.
 func (c *Call) Body() *fields.Object { return c.ParseBody(c.HTTP.PostBody()) }
 
 // ParseBody is Body for bytes that did not come over HTTP.
-func (c *Call) ParseBody(raw []byte) *fields.Object { return fields.Parse(bodyRules{c}, raw, 0) }
+func (c *Call) ParseBody(raw []byte) *fields.Object {
+	c.body = fields.Parse(bodyRules{c}, raw, 0)
+	return c.body
+}
 
 // OptionalBody is like Body, but treats an empty body and null as an empty object.
 func (c *Call) OptionalBody() *fields.Object {
@@ -28,6 +30,11 @@ func (c *Call) OptionalBody() *fields.Object {
 		return c.ParseBody([]byte("{}"))
 	}
 	return c.Body()
+}
+
+// UnknownField returns the 422 for a field that a request cannot have.
+func UnknownField(f fields.Field, advice string) *Error {
+	return Invalid("is not a known field: "+advice, locationOf(f)...)
 }
 
 // bodyRules is the fields.Dialect of a call. It accepts repeated names.

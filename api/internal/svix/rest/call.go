@@ -3,6 +3,8 @@
 //
 // A handler reads its fields and parameters, and then checks Call.Err once. The readers return
 // zero values for bad input and record the error, so one response reports every invalid field.
+// Call.Err also refuses each field of the body that was neither read nor accepted, so a handler must
+// call it after its last field, and before it changes anything.
 //
 // Its tests are in cmd/harepost/internal/svixtest.
 package rest
@@ -14,6 +16,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"github.com/harepost/harepost/api/internal/fields"
 	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine/fanout"
 )
@@ -39,23 +42,34 @@ type Call struct {
 	// Backward means that the client continues the list with prevIterator; see WritePage.
 	Backward bool
 
-	emptyPage  bool   // the request has limit=0
-	failure    *Error // takes precedence over violations
+	emptyPage  bool           // the request has limit=0
+	body       *fields.Object // nil until it is parsed
+	failure    *Error         // takes precedence over violations
 	violations []Violation
 }
 
 // maxViolations bounds the size of a 422.
 const maxViolations = 16
 
-// Err returns the errors in the fields and parameters that have been read, or nil.
+// Err returns the errors in the fields and parameters that have been read, followed by one for each
+// unknown field of the body, or nil.
 func (c *Call) Err() error {
-	switch {
-	case c.failure != nil:
+	if c.failure != nil {
 		return c.failure
-	case len(c.violations) > 0:
-		return &Error{Status: fasthttp.StatusUnprocessableEntity, Violations: c.violations}
 	}
-	return nil
+	violations := slices.Clip(c.violations)
+	if c.body != nil {
+		for f := range c.body.Unknown() {
+			if len(violations) == maxViolations {
+				break
+			}
+			violations = append(violations, UnknownField(f, f.Advice()).Violations...)
+		}
+	}
+	if len(violations) == 0 {
+		return nil
+	}
+	return &Error{Status: fasthttp.StatusUnprocessableEntity, Violations: violations}
 }
 
 func (c *Call) addViolation(kind, message string, location ...string) {

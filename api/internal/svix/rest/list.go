@@ -24,12 +24,12 @@ func (c *Call) Cursor(p fanout.Prefix, descending bool) fanout.Cursor[fanout.ID]
 // forwardMark precedes an iterator whose name starts with "-", which would otherwise mean "back".
 const forwardMark = "~"
 
-// NameCursor is like Cursor for a list that is sorted by name, in ascending order.
-func (c *Call) NameCursor() fanout.Cursor[string] {
+// NameCursor is like Cursor for a list that is sorted by name.
+func (c *Call) NameCursor(descending bool) fanout.Cursor[string] {
 	return readCursor(c, func(text string) (string, bool) {
 		name := strings.TrimPrefix(text, forwardMark)
 		return name, IsName(name)
-	}, false)
+	}, descending)
 }
 
 func readCursor[K comparable](c *Call, parse func(string) (K, bool), descending bool) fanout.Cursor[K] {

@@ -9,6 +9,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"github.com/harepost/harepost/api/internal/fields"
+	"github.com/harepost/harepost/api/internal/jsondec"
 	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/svix/endpoints"
 	"github.com/harepost/harepost/api/internal/svix/rest"
@@ -71,6 +72,7 @@ func expungeAll(c *rest.Call) error {
 }
 
 func readPeriod(in *fields.Object, kind fanout.SelectionKind) fanout.Selection {
+	in.AcceptIf(jsondec.IsDryRunName) // for readDryRun
 	return fanout.Selection{Kind: kind, Since: rest.ReadTime(in.Field("since").Required()), Until: rest.ReadTime(in.Field("until"))}
 }
 

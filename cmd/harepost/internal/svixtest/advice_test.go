@@ -63,61 +63,6 @@ func TestCustomersEndpointMayBeOnThisMachineInDevelopment(t *testing.T) {
 	customer.Post("/endpoint", `{"url":"http://127.0.0.1:25/"}`).Invalid("body", "url")
 }
 
-func TestOtherValueOfAFixedFieldIsRefusedOnlyIfItComesAlone(t *testing.T) {
-	s, _ := serve(t)
-	org := s.newAccount()
-	org.NewEventTypes("paid")
-	app := org.NewApp()
-	ep, paid := app.NewEndpoint(svixuser.UnusedURL), org.Child("/event-type", "paid")
-	for _, c := range []struct {
-		object             svixuser.Resource
-		field, same, other string
-	}{
-		{app, "id", app.ID, org.NewApp().ID},
-		{ep, "id", ep.ID, app.NewEndpoint(svixuser.UnusedURL).ID},
-		{ep, "secret", ep.Secret(), svixuser.NewSecret()},
-		{paid, "name", "paid", "settled"},
-	} {
-		c.object.Patch("", `{%q:%q}`, c.field, c.other).Invalid("body", c.field).Mentions("cannot be changed")
-		must.Equal(t, "the warning for the same "+c.field, warningOf(c.object.Patch("", `{%q:%q}`, c.field, c.same).Is(200)), "")
-		changed := c.object.Patch("", `{%q:%q,"metadata":{"a":"b"},"description":"new"}`, c.field, c.other).Is(200)
-		changed.Require(strings.Contains(changed.Body, `"a":"b"`) || changed.Object["description"] == "new", "the other fields are not applied")
-		wantHeaderWarning(changed, c.field+" is ignored")
-	}
-	secret := svixuser.NewSecret()
-	for _, status := range []int{201, 200} {
-		app.Put("/endpoint/erp", `{"url":%q,"uid":"erp","secret":%q}`, svixuser.UnusedURL, secret).Is(status)
-	}
-	must.Equal(t, "the secret from a PUT", app.Child("/endpoint", "erp").Secret(), secret)
-
-	queues := org.Root().Child("/v1", "queues")
-	queues.Post("", `{"name":"mail"}`).Is(201)
-	queues.Patch("/mail", `{"name":"post"}`).Is(400).Mentions("cannot be changed")
-	queues.Patch("/mail", `{"name":"mail"}`).Is(200)
-	queues.Patch("/mail", `{"name":"post","parallelism":3}`).Is(200).Has(`{"name":"mail","parallelism":3}`).Mentions("name is ignored")
-
-	org.NewApp(`"uid":"a"`)
-	must.Equal(t, "the warning for a uid as the id", warningOf(org.Patch("/app/a", `{"id":"a","name":"n"}`).Is(200).Has(`{"name":"n"}`)), "")
-}
-
-func TestSecretThatCannotBeAppliedLeavesTheRestOfTheChange(t *testing.T) {
-	_, org := serve(t)
-	app, first := org.NewApp(), svixuser.NewSecret()
-	ep := app.NewEndpoint(svixuser.UnusedURL, svixuser.Member("secret", first))
-	ep.Post("/secret/rotate", "").Is(204)
-	current := ep.Secret()
-	const change = `{"url":"` + svixuser.UnusedURL + `/new","secret":%q}`
-	wantHeaderWarning(ep.Patch("", change, first).Is(200).Mentions("/new"), "/secret/rotate")
-	wantHeaderWarning(ep.Put("", change, "placeholder").Is(200), "secret is ignored")
-	wantHeaderWarning(app.Put("/endpoint/new", change, "placeholder").Is(201), "a random secret")
-
-	reader := ep.As(app.CustomerToken(`"capabilities":["ViewBase","ManageEndpoint","ViewEndpointSecret"]`))
-	must.Equal(t, "the warning for the unchanged secret", warningOf(reader.Put("", change, current).Is(200)), "")
-	guesser := ep.As(app.CustomerToken(`"capabilities":["ViewBase","ManageEndpoint"]`))
-	must.Equal(t, "the warning for a right guess", warningOf(guesser.Put("", change, current).Is(200)), warningOf(guesser.Put("", change, first).Is(200)))
-	must.Equal(t, "the secret", ep.Secret(), current)
-}
-
 func TestRotationReturnsTheKeyOnlyToLibrariesThatExpectIt(t *testing.T) {
 	_, org := serve(t)
 	app := org.NewApp()

@@ -23,7 +23,7 @@ func TestCase01ApplicationPatchChangesOnlyNamedFields(t *testing.T) {
 
 	created := org.Put("/app/new", `{"name":"New","uid":"new"}`).Is(201)
 	org.Read("/app/new").HasFields(created.Object)
-	org.Put("/app/unnamed", `{"name":"New"}`).Is(201).Has(`{"uid":null}`)
+	org.Put("/app/unnamed", `{"name":"New"}`).Is(201).Has(`{"uid":"unnamed"}`)
 	const unknown = "app_371bcYp4X4mq1XUsH5MbXDGinue"
 	org.Put("/app/"+unknown, `{"name":"New"}`).Is(201)
 	org.Get("/app/" + unknown).NotFound()

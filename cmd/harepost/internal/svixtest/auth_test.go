@@ -2,6 +2,7 @@ package svixtest
 
 import (
 	"fmt"
+	"path"
 	"strings"
 	"testing"
 	"time"
@@ -21,15 +22,17 @@ func TestCase21CustomerTokenReachesOnlyItsApplication(t *testing.T) {
 	own, ownAttempt := setUp("own")
 	other, otherAttempt := setUp("other")
 	customer := org.As(own.CustomerToken())
-	body := fmt.Sprintf(`{"name":"n","description":"d","url":%q,"headers":{},"since":%q,"eventType":"a","payload":{}}`,
-		svixuser.UnusedURL, s.timeIn(-time.Hour))
+	url := "{" + svixuser.Member("url", svixuser.UnusedURL) + "}"
+	bodies := map[string]string{ // by the end of the path
+		"endpoint": url, "new": url, "e": url, "headers": `{"headers":{}}`, "recover": fmt.Sprintf(`{"since":%q}`, s.timeIn(-time.Hour)),
+	}
 	call := func(r svixuser.Resource, route, attempt string) svixuser.Response {
 		t.Helper()
 		method, below, _ := strings.Cut(strings.Replace(route, "{attempt}", attempt, 1), " ")
 		if method == "GET" || method == "DELETE" {
 			return r.Do(method, below, "")
 		}
-		return r.Do(method, below, body)
+		return r.Do(method, below, bodies[path.Base(below)])
 	}
 	for _, route := range []string{
 		"GET /app", "POST /app", "PUT /app/own", "PATCH /app/own", "DELETE /app/own", "POST /app/own/msg",

@@ -51,10 +51,10 @@ func TestRedriveIsAccepted(t *testing.T) {
 	org.Post("/admin/redrive-dlq", "").Is(204)
 }
 
-func TestUnknownFieldsAndParametersAreIgnored(t *testing.T) {
+func TestUnknownParametersAndNullFieldsAreIgnored(t *testing.T) {
 	_, org := serve(t)
-	app := org.NewApp(`"future":{"a":[1]}`)
-	msg := app.Send("a", `"future":1,"tags":[],"payloadRetentionHours":null,"eventId":null,"channels":null,"application":null`)
+	app := org.NewApp(`"future":null`)
+	msg := app.Send("a", `"future":null,"tags":[],"payloadRetentionHours":null,"eventId":null,"channels":null,"application":null`)
 	app.Read("/msg?expanded_statuses=true&future=1").Lists(msg.ID)
 }
 
@@ -82,18 +82,18 @@ func TestIdempotentResponseIsReplayedForTwelveHours(t *testing.T) {
 	otherToken := keyed.As(svixuser.SignJWT(svixuser.JWTSecret, "{"+svixuser.Member("sub", org.ID)+","+svixuser.ValidClaims+"}"))
 	for route, status := range svixuser.CreateRoutes(org) {
 		keyed.Post(route, `{}`).Is(422) // an error is not stored
-		first := keyed.Post(route, svixuser.AnyCreate).Is(status)
+		first := keyed.Post(route, svixuser.CreateBody(route)).Is(status)
 		checkNew := func(r svixuser.Response) {
 			t.Helper()
 			r.Require(r.Is(status).Text("id") != first.Text("id"), "the response was replayed")
 		}
-		checkNew(otherToken.Post(route, svixuser.AnyCreate))
-		checkNew(keyed.Post(route+"?other=query", svixuser.AnyCreate))
+		checkNew(otherToken.Post(route, svixuser.CreateBody(route)))
+		checkNew(keyed.Post(route+"?other=query", svixuser.CreateBody(route)))
 		s.advance(11 * time.Hour)
 		s.restart()
-		must.Equal(t, "replay", keyed.Do("POST", route, strings.Replace(svixuser.AnyCreate, `"n":1`, `"n":2`, 1)).Is(status).Body, first.Body)
+		must.Equal(t, "replay", keyed.Do("POST", route, svixuser.CreateBody(route)).Is(status).Body, first.Body)
 		s.advance(2 * time.Hour)
-		checkNew(keyed.Post(route, svixuser.AnyCreate))
+		checkNew(keyed.Post(route, svixuser.CreateBody(route)))
 	}
 }
 
@@ -113,7 +113,7 @@ func TestConcurrentRequestsWithOneKeyCreateOnce(t *testing.T) {
 	_, org := serve(t)
 	for route, status := range svixuser.CreateRoutes(org) {
 		before := len(org.Read(route).Items())
-		responses := postConcurrently(org.Keyed("key"), route, svixuser.AnyCreate)
+		responses := postConcurrently(org.Keyed("key"), route, svixuser.CreateBody(route))
 		for _, r := range responses {
 			must.Equal(t, "body", r.Is(status).Body, responses[0].Body)
 		}
@@ -124,8 +124,11 @@ func TestConcurrentRequestsWithOneKeyCreateOnce(t *testing.T) {
 func TestConcurrentRequestsWithOneUIDCreateOnce(t *testing.T) {
 	s, org := serve(t)
 	check := func(org svixuser.Resource, route string, status int) {
-		statuses := map[int]int{}
-		for _, r := range postConcurrently(org, route, `{"uid":"u","eventId":"u",`+svixuser.AnyCreate[1:]) {
+		statuses, uid := map[int]int{}, `{"uid":"u",`
+		if strings.HasSuffix(route, "/msg") {
+			uid = `{"eventId":"u",`
+		}
+		for _, r := range postConcurrently(org, route, uid+svixuser.CreateBody(route)[1:]) {
 			statuses[r.Status]++
 		}
 		must.Equal(t, "statuses of "+route, statuses, map[int]int{status: 1, 409: 7})

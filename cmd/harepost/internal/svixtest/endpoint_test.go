@@ -54,7 +54,7 @@ func TestCase27EndpointBelongsToOneApplication(t *testing.T) {
 	ep.Read("").Has("{%s}", fields)
 
 	secret := ep.Secret()
-	ep.Put("", `{"url":"https://b.example.test/","secret":%q}`, svixuser.NewSecret()).Is(200)
+	ep.Put("", `{"url":"https://b.example.test/"}`).Is(200)
 	ep.Read("").Has(endpointDefaults).Has(`{"url":"https://b.example.test/"}`)
 	must.Equal(t, "secret after a replace", ep.Secret(), secret)
 	ep.Read("/headers").Has(`{"headers":{"X-A":"1"}}`)
@@ -189,7 +189,7 @@ func TestCase46EndpointRateIsSetAndCleared(t *testing.T) {
 	app := org.NewApp()
 	ep := app.NewEndpoint(svixuser.UnusedURL, `"rateLimit":65535`)
 	ep.Read("").Has(`{"throttleRate":65535}`)
-	ep.Put("", `{"url":%q,"throttleRate":2,"rateLimit":3}`, svixuser.UnusedURL).Is(200).Has(`{"rateLimit":2}`)
+	ep.Put("", `{"url":%q,"throttleRate":2,"rateLimit":null}`, svixuser.UnusedURL).Is(200).Has(`{"rateLimit":2}`)
 	checkRefused(app, ep, "throttleRate", "0", "-1", "65536", `"1"`)
 	ep.Put("", `{"url":%q}`, svixuser.UnusedURL).Is(200).Has(endpointDefaults)
 }

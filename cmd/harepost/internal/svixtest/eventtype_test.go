@@ -72,3 +72,10 @@ func TestCase58InvalidSchemaIsRefused(t *testing.T) {
 	}
 	org.Read("/event-type?with_content=true").Only().Has(`{"schemas":null}`)
 }
+
+func TestEventTypesAreListedInEitherOrder(t *testing.T) {
+	_, org := serve(t)
+	org.NewEventTypes("b", "c", "a")
+	org.CheckPaging("/event-type?order=descending&", []string{"c", "b", "a"}, 1, 2)
+	org.Read("/event-type?order=ascending").Lists("a", "b", "c")
+}

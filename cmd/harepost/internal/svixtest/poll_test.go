@@ -318,7 +318,8 @@ func TestPollingEndpointMakesNoRequests(t *testing.T) {
 	p := newPoller(org.NewApp())
 	id := p.send(1)[0]
 	since := fmt.Sprintf(`{"since":%q}`, s.timeIn(-time.Hour))
-	for _, path := range []string{"/msg/" + id + "/endpoint/@/resend", "/endpoint/@/recover", "/endpoint/@/replay-missing", "/endpoint/@/bulk-replay"} {
+	p.do("POST", "/msg/"+id+"/endpoint/@/resend", "").Fails(400, "polling_endpoint")
+	for _, path := range []string{"/endpoint/@/recover", "/endpoint/@/replay-missing", "/endpoint/@/bulk-replay"} {
 		p.do("POST", path, since).Fails(400, "polling_endpoint")
 	}
 	p.do("PATCH", "/endpoint/@", `{"url":"`+svixuser.UnusedURL+`"}`).Invalid("body", "url")

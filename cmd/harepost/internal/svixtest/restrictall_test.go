@@ -31,7 +31,7 @@ func TestRestrictEndpointsBlocksEveryURLThatWasNotApproved(t *testing.T) {
 	wantHeaderWarning(org.NewApp().Post("/endpoint", `{"url":%q}`, internal.URL).Is(201), "--trust-target")
 	setScript(ep, `w.url += "/admin"`)
 	wantBlocked(app)
-	app.As(app.CustomerToken()).Child("/endpoint", ep.ID).Patch("", `{"url":%q,"trustUrl":true}`, internal.URL).Is(200).Has(`{"needsApproval":true}`)
+	app.As(app.CustomerToken()).Child("/endpoint", ep.ID).Patch("", `{"url":%q,"trustUrl":true}`, internal.URL).Invalid("body", "trustUrl")
 	must.Equal(t, "requests to the internal service", len(internal.Arrivals()), 1)
 
 	ep.Patch("", `{"url":%q,"trustUrl":true}`, internal.URL).Is(200).Has(`{"approved":true}`)

@@ -83,7 +83,7 @@ function typeDialog({ title, submit, save }, type) {
       name: "description", value: type.description, rows: 3, hint: "It may use Markdown. The catalog lists its first line.",
     }),
     input(labels.groupName, {
-      name: "groupName", value: type.groupName, maxlength: 256, // the API would ignore a longer one
+      name: "groupName", value: type.groupName, maxlength: 256,
       hint: "Optional. Its heading in the catalog, in place of the name's first part.",
     }),
     input(labels.featureFlags, {
