@@ -133,12 +133,29 @@ func TestMessageArrivesWithTheContentTypeThatWasNamed(t *testing.T) {
 	}
 }
 
-func TestRepeatedMessageGetsFirstResponse(t *testing.T) {
+func TestOnlyTheSameMessageGetsTheFirstResponseOfItsKey(t *testing.T) {
 	t.Parallel()
 	s := startShop(t)
-	first := s.do("POST", shopPath+"/msg", s.key, `{"eventType":"a","eventId":"e","channels":["eu"],"payload":{"n":1}}`, "Idempotency-Key: k")
-	first.wantParts(202, `"payload":{"n":1}`)
-	s.do("POST", shopPath+"/msg", s.key, `{"eventType":"b","payload":{"n":2}}`, "Idempotency-Key: k").wantParts(202, first.body)
+	const body = `{"eventType":"a","eventId":"e","channels":["eu","us"],"tags":["t"],"payload":{"n":1}}`
+	send := func(old, changed string) *response {
+		return s.do("POST", shopPath+"/msg", s.key, strings.Replace(body, old, changed, 1), "Idempotency-Key: k")
+	}
+	first := send("", "")
+	id := first.want(202)["id"].(string)
+	send(`"eu","us"`, `"us","eu"`).wantParts(202, first.body)
+	send(`"n":1`, `"n":2`).wantCode(409, "conflict", id, "its own key")
+	refuseOthers := func() {
+		for old, changed := range map[string]string{`"a"`: `"b"`, `"e"`: `"f"`, `"us"`: `"ca"`, `["t"]`: `[]`} {
+			send(old, changed).wantCode(409, "conflict", id)
+		}
+	}
+	refuseOthers()
+	s.do("DELETE", shopPath+"/msg/e/content", s.key, "").want(204)
+	send("", "").wantParts(202, id, `"expired":true`)
+	refuseOthers()
+	if ids := s.do("GET", shopPath+"/msg", s.key, "").want(200)["data"].([]any); len(ids) != 1 {
+		t.Errorf("%d messages are stored", len(ids))
+	}
 }
 
 func TestExampleIsChosenByIndex(t *testing.T) {

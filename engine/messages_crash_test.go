@@ -112,7 +112,7 @@ func TestOneKeyOrEventIDOneMessageOverAPowerCut(t *testing.T) {
 		var running sync.WaitGroup
 		for i := range 50 {
 			running.Go(func() {
-				m, replayed, err := s.tryCreate(fmt.Sprint(i), "", key)
+				m, replayed, err := s.tryCreate(markBody, "", key)
 				first.CompareAndSwap(nil, &m)
 				if want := first.Load(); err != nil || m.ID != want.ID || string(m.Payload) != string(want.Payload) {
 					t.Errorf("one key gave %+v and %+v: %v", *want, m, err)
@@ -199,7 +199,7 @@ func TestNextLeaderContinuesMessages(t *testing.T) {
 	previous := s.e
 	s.e = next
 	second.lead(t)
-	if again, replayed, err := s.tryCreate("{}", "", key); err != nil || !replayed || again.ID != m.ID {
+	if again, replayed, err := s.tryCreate(markBody, "", key); err != nil || !replayed || again.ID != m.ID {
 		t.Errorf("the same key at the next leader: %+v, replayed %t, %v", again, replayed, err)
 	}
 	s.drain()

@@ -25,8 +25,8 @@ type Request struct {
 // CreateBatch creates messages in order, and returns when they are durable. Many share one append to
 // the log. If the rate limit or the gate refuses one, it refuses the later ones too.
 //
-// Its caller has no response in which to notice a replay, so a different message under a used
-// idempotency key gets [fanout.ErrConflict].
+// Its caller keeps what is refused, so a message under a used idempotency key also gets
+// [fanout.ErrConflict] if the first has no payload left to compare.
 func (s *Service) CreateBatch(ctx context.Context, term uint64, a account.ID, requests []*Request) {
 	defer s.creations.begin().Done()
 	b := batch{service: s, term: term, account: a}
@@ -42,7 +42,7 @@ func (s *Service) CreateBatch(ctx context.Context, term uint64, a account.ID, re
 			continue
 		}
 		d := &draft{account: a, app: app.ID, message: *r.Message, retention: r.Retention, idempotency: r.Idempotency, types: app.Types}
-		d.sameOnly, d.moved = true, checkMoved(&app.App)
+		d.needsProof, d.moved = true, checkMoved(&app.App)
 		d.choose(&app.Endpoints, s.core)
 		if !b.fits(d) {
 			refusal = b.createPart(ctx)

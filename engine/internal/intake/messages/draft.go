@@ -35,27 +35,34 @@ type draft struct {
 
 	types *catalog.TypeCounter // of the application, or nil
 
-	sameOnly bool // only the same message is a duplicate under its idempotency key
+	needsProof bool // it is no duplicate of a message whose payload is gone
 
 	holdsKey, holdsEventID bool // see Service.prepare
 }
 
 // checkSame returns fanout.ErrConflict unless the draft repeats the message that has its key.
+//
+// A client may retry after the payload has expired or was expunged, so then the other fields decide.
+// The time of a scheduled message never counts, because a retry may compute it again.
 func (d *draft) checkSame(first *fanout.Message) error {
 	m := &d.message
 	sameEvent := first.App == d.app && first.EventType == m.EventType && first.EventID == m.EventID &&
-		slices.Equal(first.Channels, m.Channels) && slices.Equal(first.Tags, m.Tags)
-	sameBody := bytes.Equal(first.Payload, m.Payload) && first.ContentType == m.ContentType
+		sameSet(first.Channels, m.Channels) && sameSet(first.Tags, m.Tags) && first.ContentType == m.ContentType
 	// Release 0.3.0 has not stored large parameters.
 	sameParams := first.ScriptParams == nil || bytes.Equal(first.ScriptParams, script.FitParams(m.ScriptParams))
 	what := "is different"
 	switch {
-	case first.Expired:
+	case first.Expired && d.needsProof:
 		what = "has no payload left to compare"
-	case sameEvent && sameBody && sameParams:
+	case sameEvent && (first.Expired || sameParams && bytes.Equal(first.Payload, m.Payload)):
 		return nil
 	}
 	return fmt.Errorf("key %w: it belongs to %s, which %s; give each message its own key, or none", fanout.ErrConflict, fanout.MessagePrefix.Format(first.ID), what)
+}
+
+// sameSet compares lists without repeated names. Some libraries keep them in sets, whose order varies.
+func sameSet(a, b []string) bool {
+	return len(a) == len(b) && !slices.ContainsFunc(a, func(name string) bool { return !slices.Contains(b, name) })
 }
 
 // replayFrom returns command.Message.ReplayFrom.
