@@ -23,7 +23,8 @@ var (
 // of HTTP, mail, JavaScript or date(1), or Unix time in seconds or a smaller unit.
 //
 // A time without a zone is read in local, and refused if that is nil. A year outside 0 to 9999 in UTC
-// is refused, because the time could not be formatted again.
+// is refused, because the time could not be formatted again. A local time that the clocks skip moves
+// forward by as much as they do.
 func Time(text string, local *time.Location) (time.Time, error) {
 	t, err := time.Parse(time.RFC3339, text)
 	if err != nil {
@@ -105,6 +106,11 @@ func inZone(layout, text, zone string, local *time.Location) (time.Time, error) 
 	t, err := time.ParseInLocation(layout, text, cmp.Or(local, time.UTC))
 	if err != nil {
 		return time.Time{}, ErrNoTime
+	}
+	if zone == "" { // west of Greenwich, Go reads a skipped 02:30 as 01:30
+		asked, _ := time.Parse(layout, text)
+		_, offset := t.Zone()
+		t = t.Add(max(asked.Sub(t)-time.Duration(offset)*time.Second, 0))
 	}
 	return t, refusal
 }

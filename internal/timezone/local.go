@@ -1,7 +1,9 @@
 package timezone
 
 import (
+	"fmt"
 	"os"
+	"regexp"
 	"runtime"
 	"strings"
 	"time"
@@ -17,6 +19,18 @@ func SetLocal() {
 			time.Local = zone
 		}
 	}
+}
+
+// utcNames are the values of $TZ that mean UTC, although Go finds no file for them.
+var utcNames = regexp.MustCompile(`(?i)^:?((UTC|GMT)([-+]?0+)?|/etc/localtime)?$`)
+
+// Local returns time.Local, or nil and an error if Go has put UTC in place of a $TZ that it cannot read.
+func Local() (*time.Location, error) {
+	tz := os.Getenv("TZ")
+	if time.Local != time.UTC && time.Local.String() == "UTC" && !utcNames.MatchString(tz) {
+		return nil, fmt.Errorf("the variable TZ is %q, which is no known zone: set it to a name such as Asia/Tokyo", tz)
+	}
+	return time.Local, nil
 }
 
 // localName returns the name of the zone that $TZ or a link such as /etc/localtime selects, or ""

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/internal/pasted"
+	"github.com/harepost/harepost/internal/timezone"
 )
 
 // A Moment is a flag value for a point in time: a duration relative to now, or a time, which is
@@ -27,9 +28,12 @@ func (m *Moment) UnmarshalText(text []byte) error {
 		return nil
 	}
 	var err error
-	switch m.at, err = pasted.Time(s, time.Local); {
+	local, zoneErr := timezone.Local()
+	switch m.at, err = pasted.Time(s, local); {
 	case errors.Is(err, pasted.ErrNoTime):
 		return fmt.Errorf("%q is neither a time like 2026-06-10T14:30:00Z or 2026-06-10, nor a duration like 90m", s)
+	case err != nil && zoneErr != nil:
+		return fmt.Errorf("%q: %w; %w", s, err, zoneErr)
 	case err != nil:
 		return fmt.Errorf("%q: %w", s, err)
 	}
