@@ -112,6 +112,11 @@ func (s Send) MarshalJSON() ([]byte, error) {
 		plain
 		BodyEncoding string `json:"body_encoding,omitempty"`
 	}{plain: plain(s)}
+	for _, text := range append([]string{s.IdempotencyKey, s.OrderingKey, s.FlowKey}, s.Labels...) {
+		if !utf8.ValidString(text) { // encoding/json would alter it, and make different keys equal
+			return nil, fmt.Errorf("the key or label %q is not UTF-8", text)
+		}
+	}
 	content, isReader, err := readAll(s.Body)
 	if err != nil {
 		return nil, err

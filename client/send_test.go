@@ -152,3 +152,14 @@ func TestBodyThatIsNotTextIsRefusedBeforeItIsSent(t *testing.T) {
 	}
 	s.wants()
 }
+
+func TestKeyThatIsNotUTF8IsRefusedBeforeItIsSent(t *testing.T) {
+	s := serve(t)
+	const latin1 = "M\xfcnchen"
+	for _, send := range []client.Send{{IdempotencyKey: latin1}, {OrderingKey: latin1}, {FlowKey: latin1}, {Labels: []string{"a", latin1}}} {
+		if _, err := s.client(client.Options{}).Send(t.Context(), send); err == nil || !strings.Contains(err.Error(), "not UTF-8") {
+			t.Errorf("%+v: %v", send, err)
+		}
+	}
+	s.wants()
+}

@@ -1,9 +1,11 @@
 package cmdline
 
 import (
+	"errors"
 	"regexp"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/alecthomas/kong"
 )
@@ -83,4 +85,15 @@ func joinNegatives(args []string) []string {
 		joined = append(joined, word)
 	}
 	return joined
+}
+
+// checkEncoding refuses bytes that are not UTF-8, which kong would replace with U+FFFD. The error
+// omits the argument, which may be a secret.
+func checkEncoding(args []string) error {
+	for _, arg := range args {
+		if !utf8.ValidString(arg) {
+			return errors.New("an argument is not UTF-8: convert it, or give a body in another encoding with --data-file")
+		}
+	}
+	return nil
 }

@@ -11,6 +11,9 @@ import (
 // parse parses args. If the second argument has a tag such as implies:"msg_,hr_", an id with one of
 // these prefixes may stand alone, and then also fills the first.
 func parse(parser *kong.Kong, args []string) (*kong.Context, error) {
+	if err := checkEncoding(args); err != nil {
+		return nil, err
+	}
 	parsed, err := parser.Parse(args)
 	failed, ok := errors.AsType[*kong.ParseError](err)
 	if !ok || !strings.HasPrefix(err.Error(), `expected "<`) || failed.Context.Selected() == nil {
