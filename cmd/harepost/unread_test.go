@@ -63,16 +63,17 @@ func TestServeRefusesANameWithTextAroundIt(t *testing.T) {
 	}
 }
 
-func TestUnreadVariablesStopOnlyServe(t *testing.T) {
+func TestUnreadVariablesStopServeAndTheCommandThatTheyAreNear(t *testing.T) {
 	t.Parallel()
 	environ := []string{"HAREPOST_DATADIR=x", "HAREPOST_JSOM=true"}
 	for line, want := range map[string]struct {
 		status int
 		text   string
 	}{
-		"serve":        {exit.Usage, "\"HAREPOST_DATA_DIR\"?\nno command reads the variable HAREPOST_JSOM"}, // all of them, before the missing flag
-		"serve --help": {exit.OK, "--data-dir"},
-		"version":      {exit.OK, `warning: the variable HAREPOST_JSOM is ignored; did you mean "HAREPOST_JSON"?`},
+		"serve":           {exit.Usage, "\"HAREPOST_DATA_DIR\"?\nno command reads the variable HAREPOST_JSOM"}, // all of them, before the missing flag
+		"serve --help":    {exit.OK, "--data-dir"},
+		"version":         {exit.Usage, `HAREPOST_JSOM: remove or rename it; did you mean "HAREPOST_JSON"?`},
+		"completion bash": {exit.OK, "complete"},
 	} {
 		if status, output := runAmong(t, environ, strings.Fields(line)...); status != want.status || !strings.Contains(output, want.text) {
 			t.Errorf("%s: status %d, %s", line, status, output)

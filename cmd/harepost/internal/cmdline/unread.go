@@ -15,14 +15,17 @@ import (
 	"github.com/harepost/harepost/internal/osfile"
 )
 
-// checkVariables looks for HAREPOST_ variables that no command reads. Serve refuses them, because a
-// setting that it ignored could lose data or leave it unencrypted. Another command only warns of a
-// typing error in one of its own variables.
+// checkVariables refuses HAREPOST_ variables that no command reads. Serve refuses all of them, because a
+// setting that it ignored could lose data or leave it unencrypted. Another command refuses only a typing
+// error in one of its own variables.
 func checkVariables(sh *terminal.Shell, grammar any, command *kong.Node) error {
 	own := variablesOf(command)
 	suspects := otherVariables(sh.Environ, own)
 	if command.Name != "serve" {
-		suspects = slices.DeleteFunc(suspects, func(v variable) bool { return len(nearest.Mistyped(v.name, own)) == 0 })
+		suspects = slices.DeleteFunc(suspects, func(v variable) bool {
+			near := nearest.Mistyped(v.name, own)
+			return len(near) == 0 || v.name != near[0] && strings.TrimRight(v.name, "_0123456789") == near[0] // a script's own, such as URL_2
+		})
 	}
 	if len(suspects) == 0 {
 		return nil
@@ -34,13 +37,10 @@ func checkVariables(sh *terminal.Shell, grammar any, command *kong.Node) error {
 	var mistakes []error
 	for _, v := range suspects {
 		switch {
-		case v.isMalformed && command.Name == "serve":
+		case v.isMalformed:
 			mistakes = append(mistakes, fmt.Errorf("the variable %s%s has other characters beside its name: write NAME=value", variablePrefix, v.name))
-		case v.isMalformed, slices.Contains(known, v.name): // envvar.Tidy warns of a malformed name
-		case command.Name == "serve":
+		case !slices.Contains(known, v.name):
 			mistakes = append(mistakes, fmt.Errorf("no command reads the variable %s%s: remove or rename it%s", variablePrefix, v.name, suggestVariable(v.name, own, known)))
-		default:
-			fmt.Fprintf(sh.Err, "warning: the variable %s%s is ignored%s\n", variablePrefix, v.name, suggestVariable(v.name, own, known))
 		}
 	}
 	return errors.Join(mistakes...)
