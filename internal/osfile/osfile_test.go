@@ -77,13 +77,13 @@ func TestPipeHasDataOnlyWhileBytesAreUnread(t *testing.T) {
 	r, w, err := os.Pipe()
 	must(t, err)
 	defer r.Close()
-	before := PipeHasData(r)
+	before := PipeHasData(r, 0)
 	_, err = w.WriteString("x")
 	must(t, errors.Join(err, w.Close()))
-	unread := PipeHasData(r)
+	unread := PipeHasData(r, 0)
 	_, err = r.Read(make([]byte, 1))
 	must(t, err)
-	if after := PipeHasData(r); before || !unread || after {
+	if after := PipeHasData(r, 0); before || !unread || after {
 		t.Errorf("empty: %t, with a byte: %t, drained and closed: %t", before, unread, after)
 	}
 }

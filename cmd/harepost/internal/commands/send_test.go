@@ -62,17 +62,16 @@ func sendAPI(t *testing.T, get http.HandlerFunc) *httptest.Server {
 	return server
 }
 
-// Without --data - a piped body is not read, because the input may belong to a shell loop. The
-// command prints a warning instead.
-func TestSendWarnsOfUnreadInput(t *testing.T) {
+// Without --data - a piped body is not read, because the input may belong to a shell loop.
+func TestSendRefusesUnreadInput(t *testing.T) {
 	t.Parallel()
 	server := sendAPI(t, nil)
-	const warning = "--data -"
-	f := func(name string, in *os.File, warned bool, args ...string) {
+	f := func(name string, in *os.File, isRefused bool, args ...string) {
 		t.Helper()
 		var out, errs strings.Builder
 		args = append([]string{"send", "https://a.example/", "--url", server.URL, "--api-key", "k"}, args...)
-		if status := run(&terminal.Shell{Ctx: t.Context(), In: in, Out: &out, Err: &errs}, args); status != exit.OK || strings.Contains(errs.String(), warning) != warned {
+		status := run(&terminal.Shell{Ctx: t.Context(), In: in, Out: &out, Err: &errs}, args)
+		if isRefused && (status != exit.Usage || !strings.Contains(errs.String(), "--data ''")) || !isRefused && (status != exit.OK || errs.Len() > 0) {
 			t.Errorf("%s: status %d, stderr %q", name, status, errs.String())
 		}
 	}
@@ -94,6 +93,9 @@ func TestSendWarnsOfUnreadInput(t *testing.T) {
 	f("an empty pipe", pipe(""), false)
 	f("a pipe that is read", pipe(`{"a":1}`), false, "--data", "-")
 	f("a pipe beside a body", pipe(`{"a":1}`), false, "--data", "x")
+	f("a pipe beside no body", pipe(`{"a":1}`), false, "--data", "")
+	f("a pipe beside GET", pipe(`{"a":1}`), false, "-X", "get")
+	f("a pipe with headers", pipe("A: b"), false, "-H", "-")
 
 	name := filepath.Join(t.TempDir(), "body.json")
 	cmdtest.WriteFile(t, name, []byte("one\ntwo\n"))
@@ -113,6 +115,8 @@ func TestSendWarnsOfUnreadInput(t *testing.T) {
 	}
 	defer null.Close()
 	f("nothing", null, false)
+	null.Close()
+	f("a closed input", null, false)
 }
 
 // A byte order mark is sent unchanged, with a warning because the target may not expect it.
