@@ -50,13 +50,13 @@ func NewServer(program []string, dataDir string, flags ...string) (*Server, erro
 func (s *Server) URL() string { return "http://" + s.Address }
 
 // Begin starts a process and returns without waiting until it serves. Flags are for this
-// start alone.
+// start alone. Of a flag with one value, the last occurrence counts.
 func (s *Server) Begin(flags ...string) error {
 	if s.Running() {
 		return fmt.Errorf("harness: start %s: it is running", s.ID)
 	}
-	args := append(slices.Clone(s.Program), "serve", "--listen", s.Address, "--data-dir", s.DataDir)
-	args = append(append(args, s.Flags...), flags...)
+	own := []string{"serve", "--listen", s.Address, "--data-dir", s.DataDir}
+	args := slices.Concat(s.Program, Override(slices.Concat(own, s.Flags, flags)))
 	p, err := Start(Command{Name: s.ID, Args: args, Env: s.Env, Log: s.Log, Launch: s.Launch, Group: s.Group})
 	if err != nil {
 		return err

@@ -14,6 +14,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/harepost/harepost/bench/harness"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/test/cmdtest"
 )
@@ -39,7 +40,9 @@ func newImportRun(t *testing.T, sourceURL, token string) importRun {
 	return importRun{u, []string{"import", "svix", "--url", sourceURL, "--token", token}}
 }
 
-func (r importRun) with(flags ...string) []string { return slices.Concat(r.args, flags) }
+func (r importRun) with(flags ...string) []string {
+	return harness.Override(slices.Concat(r.args, flags))
+}
 
 // check runs the import. It compares the endpoints' counts, as {copied kept failed}, and the kinds
 // of the problems.

@@ -2,7 +2,7 @@
 
 import { createHmac } from "node:crypto";
 
-import { openPage, startReceiver, startServer, until } from "./harness/index.js";
+import { openPage, startReceiver, startServer, until, withDefaults } from "./harness/index.js";
 
 export const order = { id: "ord_1042", total: 12900, currency: "EUR", lines: [{ sku: "TEA-1" }] };
 
@@ -23,7 +23,7 @@ const orderSchema = {
 
 /** Starts a server on which a failed message waits an hour for its retry. */
 export function startPortalServer(...flags) {
-  return startServer("--portal-egress-allow=127.0.0.1/32", "--svix-retry-schedule=1h", ...flags);
+  return startServer("--portal-egress-allow=127.0.0.1/32", ...withDefaults(["--svix-retry-schedule=1h"], flags));
 }
 
 /** Fills the event catalog. */

@@ -27,8 +27,8 @@ type auditListCmd struct {
 	Action              flagvalue.Selector `name:"action" placeholder:"ACTION" help:"Only this action, such as key.revoked, or all that begin with a word, such as key."`
 	Actor               flagvalue.Selector `name:"actor" placeholder:"TEXT" help:"Only changes by an actor with this type, id or name."`
 	Object              flagvalue.Selector `name:"object" placeholder:"TEXT" help:"Only changes to an object with this type, id or name. An application's id or uid includes its endpoints."`
-	Since               flagvalue.Moment   `name:"since" filter:"" placeholder:"TIME" help:"Only changes at or after this time: 2026-06-10T14:30:00Z, 2026-06-10, or 90m for 90 minutes ago."`
-	Until               flagvalue.Moment   `name:"until" filter:"" placeholder:"TIME" help:"Only changes before this time. Same format as --since."`
+	Since               flagvalue.Moment   `name:"since" placeholder:"TIME" help:"Only changes at or after this time: 2026-06-10T14:30:00Z, 2026-06-10, or 90m for 90 minutes ago."`
+	Until               flagvalue.Moment   `name:"until" placeholder:"TIME" help:"Only changes before this time. Same format as --since."`
 	Limit               int                `name:"limit" default:"25" help:"Number of entries to show, 1 to 100."`
 	Cursor              string             `name:"cursor" placeholder:"CURSOR" help:"Continue from the cursor printed with the previous page."`
 	All                 bool               `name:"all" help:"List all pages."`

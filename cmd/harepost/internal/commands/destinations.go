@@ -41,9 +41,9 @@ func (o *accountOrAdminFlags) AroundRun(sh *terminal.Shell, parsed *kong.Context
 type destinationsListCmd struct {
 	accountOrAdminFlags    `embed:""`
 	remote.AllAccountsFlag `embed:""`
-	Host                   string `name:"host" filter:"" placeholder:"HOST" help:"Only destinations on this host."`
-	Prefix                 string `name:"prefix" filter:"" placeholder:"TEXT" help:"Only destinations whose name has this prefix."`
-	State                  string `name:"state" filter:"" enum:",paused,breaker,failing,waiting,behind" default:"" placeholder:"WORD" help:"Only this state: paused, breaker (open or probing), failing, waiting (deliveries are due), or behind (its concurrency limit is too low)."`
+	Host                   string `name:"host" placeholder:"HOST" help:"Only destinations on this host."`
+	Prefix                 string `name:"prefix" placeholder:"TEXT" help:"Only destinations whose name has this prefix."`
+	State                  string `name:"state" enum:",paused,breaker,failing,waiting,behind" default:"" placeholder:"WORD" help:"Only this state: paused, breaker (open or probing), failing, waiting (deliveries are due), or behind (its concurrency limit is too low)."`
 	URLs                   bool   `name:"urls" help:"Also show each destination's URLs and their state."`
 	Limit                  int    `name:"limit" default:"25" help:"Number of destinations to show, 1 to 100."`
 	All                    bool   `name:"all" help:"List all destinations, unsorted. With --json, one per line."`

@@ -36,10 +36,10 @@ type filterFlags struct {
 	ScheduleID     flagvalue.Selector `name:"schedule-id" names:"schedule" placeholder:"ID" help:"Only runs of this schedule."`
 	CallbackOf     flagvalue.Selector `name:"callback-of" names:"delivery" placeholder:"ID" help:"Only callbacks of this delivery."`
 	KeyID          flagvalue.Selector `name:"key-id" names:"key" placeholder:"KEY" help:"Only deliveries that this API key made: its name, or its id, which also works after its revocation."`
-	Since          flagvalue.Moment   `name:"since" filter:"" placeholder:"TIME" help:"Only deliveries accepted at or after this time: 2026-06-10T14:30:00Z, 2026-06-10, or 90m for 90 minutes ago."`
-	Until          flagvalue.Moment   `name:"until" filter:"" placeholder:"TIME" help:"Only deliveries accepted before this time. Same format as --since."`
-	UpdatedSince   flagvalue.Moment   `name:"updated-since" filter:"" placeholder:"TIME" help:"Only deliveries that changed at or after this time."`
-	FailedSince    flagvalue.Moment   `name:"failed-since" filter:"" placeholder:"TIME" help:"Only deliveries with an attempt that failed at or after this time."`
+	Since          flagvalue.Moment   `name:"since" placeholder:"TIME" help:"Only deliveries accepted at or after this time: 2026-06-10T14:30:00Z, 2026-06-10, or 90m for 90 minutes ago."`
+	Until          flagvalue.Moment   `name:"until" placeholder:"TIME" help:"Only deliveries accepted before this time. Same format as --since."`
+	UpdatedSince   flagvalue.Moment   `name:"updated-since" placeholder:"TIME" help:"Only deliveries that changed at or after this time."`
+	FailedSince    flagvalue.Moment   `name:"failed-since" placeholder:"TIME" help:"Only deliveries with an attempt that failed at or after this time."`
 }
 
 func (f filterFlags) filter(now time.Time) client.Filter {

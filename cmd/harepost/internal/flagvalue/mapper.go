@@ -51,8 +51,12 @@ type settingMapper struct {
 	command *kong.Node
 	flag    *kong.Flag
 	isBool  bool
-	isTrial bool   // see Try
-	earlier string // the value of the flag's last occurrence; see checkRepeat
+	isTrial bool // see Try
+
+	// The flag's last value, and its source. The arguments have one scanner, and each variable, default
+	// and line of a config file has its own.
+	earlier     string
+	earlierScan *kong.Scanner
 }
 
 // Try returns the error that kong's mapper has for a value that may be overridden. It prints no warning.
@@ -71,6 +75,9 @@ func (m *settingMapper) IsBool() bool { return m.isBool }
 
 // Decode implements kong.Mapper.
 func (m *settingMapper) Decode(ctx *kong.DecodeContext, target reflect.Value) error {
+	if err := m.checkRepeat(ctx.Scan); err != nil {
+		return err
+	}
 	token := ctx.Scan.Peek()
 	text, ok := token.Value.(string)
 	if !ok || !token.IsValue() || m.isBool && token.Type != kong.FlagValueToken {
@@ -83,9 +90,6 @@ func (m *settingMapper) Decode(ctx *kong.DecodeContext, target reflect.Value) er
 	if err == nil && (m.resetting == nil || m.usesVariable()) {
 		err = checkBare(m.flag, value)
 	}
-	if err == nil {
-		err = m.checkRepeat(value)
-	}
 	if err != nil {
 		return err
 	}
@@ -94,6 +98,24 @@ func (m *settingMapper) Decode(ctx *kong.DecodeContext, target reflect.Value) er
 		ctx.Scan.PushTyped(value, kong.FlagValueToken)
 	}
 	return m.Mapper.Decode(ctx, target)
+}
+
+// checkRepeat refuses a second value for a flag that takes one, because kong would keep only the last.
+// The same value again loses nothing, and is usual where a wrapper adds its own flags. The error omits
+// the values, which may be secrets.
+func (m *settingMapper) checkRepeat(scan *kong.Scanner) error {
+	if kind := m.flag.Target.Kind(); kind == reflect.Slice || kind == reflect.Map {
+		return nil
+	}
+	value := fmt.Sprint(scan.Peek().Value)
+	if m.isBool && scan.Peek().Type != kong.FlagValueToken {
+		value = "true"
+	}
+	if scan == m.earlierScan && value != m.earlier {
+		return errors.New("it takes one value, but is given twice: give it once, or run the command once for each value")
+	}
+	m.earlier, m.earlierScan = value, scan
+	return nil
 }
 
 // read applies the flag's rule to a value that has one. It reports only what the command will use.

@@ -462,7 +462,7 @@ func TestRelayReportsAndOutlastsTroubleAtTheServer(t *testing.T) {
 	defer front.Close()
 
 	began := time.Now()
-	r := s.listen("--url", front.URL, "--app", "shop", "--forward-to", local.URL, "--count", "3")
+	r := startRelay(t, "--url", front.URL, "--api-key", s.org.Token, "--app", "shop", "--forward-to", local.URL, "--count", "3")
 	r.exits(exit.OK, `slow\x1b[2J down`, "Missed 7 messages", `Skipped msg_\x1b[2J`, "does not have "+a.ID)
 	local.wantMessages(t, a, a, b)
 	if took := time.Since(began); took < time.Second || strings.Contains(r.output(), "\x1b") {
@@ -511,10 +511,10 @@ func startCurtTLS(t *testing.T, config *tls.Config) string {
 
 func TestRelayEndsWithClearErrors(t *testing.T) {
 	s, local := serve(t), newLocal(t, nil)
-	s.listen("--app", "shop", "--print-secret", "--api-key", "hp_live_wrong").exits(exit.NotAllowed, "HAREPOST_API_KEY")
+	startRelay(t, "--url", "http://"+s.address, "--app", "shop", "--print-secret", "--api-key", "hp_live_wrong").exits(exit.NotAllowed, "HAREPOST_API_KEY")
 	s.listen("--app", "shpo", "--print-secret").exits(exit.NotFound, "shpo")
 	s.listen("--inbox", "shop", "--print-secret").exits(exit.NotFound, "inboxes list")
-	s.listen("--app", "shop", "--print-secret", "--url", cmdtest.RefusingURL()).exits(exit.Temporary, "is a server running")
+	startRelay(t, "--api-key", s.org.Token, "--app", "shop", "--print-secret", "--url", cmdtest.RefusingURL()).exits(exit.Temporary, "is a server running")
 	s.org.NewApp(`"uid":"taken"`).NewEndpoint(startLocal(t, nil).URL, `"uid":"listen"`)
 	s.listen("--app", "taken", "--print-secret").exits(exit.Conflict, "has a URL")
 

@@ -124,7 +124,7 @@ func TestPathThatWouldBeMisreadIsRefused(t *testing.T) {
 		"--encryption-key-file=":           "is empty",
 	} {
 		flag, _, _ := strings.Cut(arg, "=")
-		if _, err := ParseFlags("--data-dir=data", arg); err == nil || !strings.Contains(err.Error(), want) || !strings.Contains(err.Error(), flag) {
+		if _, err := ParseFlags(harness.Override([]string{"--data-dir=data", arg})...); err == nil || !strings.Contains(err.Error(), want) || !strings.Contains(err.Error(), flag) {
 			t.Errorf("%s: %v; want %q", arg, err, want)
 		}
 	}
@@ -192,7 +192,8 @@ func TestNoPartOfAURLOrAddressIsDropped(t *testing.T) {
 		for part, text := range map[string]string{
 			"none": "127.0.0.1:1", "user": "user:hush@127.0.0.1:1", "name": "user@127.0.0.1:1", "path": "127.0.0.1:1/a", "query": "127.0.0.1:1?a=b", "fragment": "127.0.0.1:1#a",
 		} {
-			_, err := mustParseServe(t, "--data-dir=data", "--node-id=a", "--cluster-addr=127.0.0.1:2", "--join-token=t", c.flag+"="+c.scheme+text).Load(io.Discard)
+			args := []string{"--data-dir=data", "--node-id=a", "--cluster-addr=127.0.0.1:2", "--join-token=t", c.flag + "=" + c.scheme + text}
+			_, err := mustParseServe(t, harness.Override(args)...).Load(io.Discard)
 			if used := part == "none" || strings.Contains(c.used, strings.Replace(part, "name", "user", 1)); used != (err == nil) ||
 				err != nil && (!strings.Contains(err.Error(), c.flag) || strings.Contains(err.Error(), "hush")) {
 				t.Errorf("%s with %s: %v", c.flag, part, err)

@@ -8,8 +8,6 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/alecthomas/kong"
-
 	"github.com/harepost/harepost/client"
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/cmd/harepost/internal/flagvalue"
@@ -26,21 +24,10 @@ type pairFlags struct {
 	ToURL        string           `name:"to-url" env:"HAREPOST_TO_URL" required:"" placeholder:"URL" help:"URL of the server to copy to. --url is the server to copy from."`
 	ToAdminToken flagvalue.Secret `name:"to-admin-token" env:"HAREPOST_TO_ADMIN_TOKEN" placeholder:"@FILE" help:"The admin token of --to-url, if it has another one: @FILE, or - for standard input. The variable holds the token itself."`
 	ToCAFile     string           `name:"to-tls-ca" env:"HAREPOST_CA_FILE" placeholder:"FILE" type:"path" help:"PEM file with additional CAs to trust for the certificate of --to-url."`
-
-	toURLs int // how often --to-url is given
-}
-
-// AfterApply is a hook of kong, which keeps only the last value of a repeated flag.
-func (f *pairFlags) AfterApply(ctx *kong.Context) error {
-	f.toURLs = len(slices.DeleteFunc(slices.Clone(ctx.Path), func(p *kong.Path) bool { return p.Flag == nil || p.Flag.Name != "to-url" }))
-	return nil
 }
 
 // connect returns both servers, with their accounts. Call close on each.
 func (f *pairFlags) connect(sh *terminal.Shell) (from, to *server, err error) {
-	if f.toURLs > 1 {
-		fmt.Fprintf(sh.Err, "warning: only the last --to-url is used, %s: run the command once for each server\n", terminal.Printable(weburl.Mask(f.ToURL)))
-	}
 	other := remote.AdminFlags{
 		Flags:      remote.Flags{URL: f.ToURL, CAFile: f.ToCAFile, Timeout: f.Timeout, Prefix: "to-"},
 		AdminToken: f.AdminToken, AdminTokenFile: f.AdminTokenFile,

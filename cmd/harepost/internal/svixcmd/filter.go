@@ -12,8 +12,8 @@ import (
 
 // periodFlags select a period of time.
 type periodFlags struct {
-	Since flagvalue.Moment `name:"since" filter:"" placeholder:"TIME" help:"Start of the period: 2026-06-10T14:30:00Z, 2026-06-10, or 90m for 90 minutes ago."`
-	Until flagvalue.Moment `name:"until" filter:"" placeholder:"TIME" help:"End of the period. Same format as --since."`
+	Since flagvalue.Moment `name:"since" placeholder:"TIME" help:"Start of the period: 2026-06-10T14:30:00Z, 2026-06-10, or 90m for 90 minutes ago."`
+	Until flagvalue.Moment `name:"until" placeholder:"TIME" help:"End of the period. Same format as --since."`
 }
 
 // period returns the times of the flags, and warns if they select nothing.

@@ -127,8 +127,8 @@ func (c *endpointsReplayMissingCmd) Run(sh *terminal.Shell, api *remote.Session)
 type endpointsBulkReplayCmd struct {
 	taskArgs    `embed:""`
 	filterFlags `embed:""`
-	Status      string `name:"status" filter:"" enum:",success,fail,sending" default:"" placeholder:"STATUS" help:"Only messages with this status at the endpoint: success, fail or sending."`
-	Response    string `name:"response" filter:"" enum:",none,1xx,2xx,3xx,4xx,5xx" default:"" placeholder:"CLASS" help:"Only messages whose last attempt got this response: 1xx to 5xx, or none."`
+	Status      string `name:"status" enum:",success,fail,sending" default:"" placeholder:"STATUS" help:"Only messages with this status at the endpoint: success, fail or sending."`
+	Response    string `name:"response" enum:",none,1xx,2xx,3xx,4xx,5xx" default:"" placeholder:"CLASS" help:"Only messages whose last attempt got this response: 1xx to 5xx, or none."`
 }
 
 // Help returns the text that kong shows below the usage line.

@@ -10,7 +10,7 @@ export { openPage, tabTo } from "./browser.js";
 export { makeCertificate } from "./certificate.js";
 export { faultAt } from "./form.js";
 export { startReceiver, startSite } from "./receiver.js";
-export { startServer } from "./server.js";
+export { startServer, withDefaults } from "./server.js";
 export { steps } from "./steps.js";
 export { checkPage, checkView, screenshot } from "./view.js";
 export { until } from "./wait.js";

@@ -9,6 +9,12 @@ import { atEnd } from "./cleanup.js";
 import { startNameServer } from "./nameserver.js";
 import { until } from "./wait.js";
 
+/** Returns flags after the defaults that they do not replace. The server refuses a flag that is given twice. */
+export function withDefaults(defaults, flags) {
+  const names = flags.map((flag) => flag.split("=")[0]);
+  return [...defaults.filter((flag) => !names.includes(flag.split("=")[0])), ...flags];
+}
+
 /**
  * Starts `harepost serve --dev` with a temporary data directory, unless a flag names one.
  * @param {...string} flags additional flags
@@ -22,10 +28,10 @@ export async function startServer(...flags) {
   // The server would refuse the variables that configure the tests.
   const inherited = Object.entries(process.env).filter(([name]) => !name.startsWith("HAREPOST_"));
   const env = { ...Object.fromEntries(inherited), HAREPOST_TEST_EMPTY_DISK: "true" };
-  const child = spawn(program, [
+  const child = spawn(program, withDefaults([
     "serve", "--dev", "--listen=127.0.0.1:0", "--log-format=json", `--data-dir=${dir}`,
-    `--admin-token=${adminToken}`, `--dns-resolver=${await startNameServer()}`, ...flags,
-  ], { env, stdio: ["ignore", "ignore", "pipe"] });
+    `--admin-token=${adminToken}`, `--dns-resolver=${await startNameServer()}`,
+  ], flags), { env, stdio: ["ignore", "ignore", "pipe"] });
   const closed = new Promise((resolve) => child.on("close", resolve));
   process.on("exit", () => child.kill("SIGKILL")); // also if the test file fails to load
 
