@@ -97,7 +97,7 @@ func TestUnknownSvixFieldIsNamedWithTheNearestOne(t *testing.T) {
 		{"POST", shopPath + "/endpoint", url + `,"event_types":["a"]`, "event_types", "eventTypes"},
 		{"POST", shopPath + "/endpoint", url + `,"filter":{}`, "filter", "/filter"},
 		{"POST", shopPath + "/endpoint", url + `,"tenant":"17"`, "tenant", "metadata is for your own data"},
-		{"POST", shopPath + "/endpoint", url + `,"keyType":"ed25519"`, "keyType", unknownField},
+		{"POST", shopPath + "/endpoint", url + `,"keyType":"ed25519"`, "keyType", "follows from the secret"},
 		{"POST", shopPath + "/msg", message + `,"deliver_at":"2031-01-01T00:00:00Z"`, "deliver_at", "deliverAt"},
 		{"POST", shopPath + "/msg", message + `,"headers":{"A":"b"}`, "headers", unknownField},
 		{"POST", shopPath + "/msg", message + `,"id":"order-1"`, "id", "eventId"},

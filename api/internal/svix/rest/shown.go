@@ -22,11 +22,12 @@ type Shown struct {
 // Accept lets a request have the fields. Its handler checks an id with CheckID.
 func (s *Shown) Accept(in *fields.Object) {
 	in.AcceptIf(func(name []byte) bool {
-		return slices.Contains(s.Names, string(name)) && (!slices.Contains(s.Doubtful, string(name)) || s.isCopy(in))
+		return slices.Contains(s.Names, string(name)) && (!slices.Contains(s.Doubtful, string(name)) || s.IsCopy(in))
 	})
 }
 
-func (s *Shown) isCopy(in *fields.Object) bool {
+// IsCopy reports whether a request is a copy of a response.
+func (s *Shown) IsCopy(in *fields.Object) bool {
 	return in.Peek("id").Given() || HasTimes(in) || in.Peek(s.Mark).Present()
 }
 
