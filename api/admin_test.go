@@ -50,9 +50,7 @@ func TestAdminAccounts(t *testing.T) {
 	}
 	s.do("GET", "/v1/accounts?cursor=acc_x", adminToken, "").refused(400, "cursor")
 	s.do("GET", "/v1/accounts?limit=x", adminToken, "").refused(400, "limit")
-	if w := s.do("GET", "/v1/accounts?limti=1", adminToken, "").want(200)["warnings"]; w == nil {
-		t.Error("no warning of an unknown parameter")
-	}
+	s.do("GET", "/v1/accounts?limti=1", adminToken, "").refused(400, "limti", "limit")
 
 	id := ids[2]
 	path := "/v1/accounts/" + id

@@ -9,8 +9,11 @@ import (
 // walk follows a list to its end, two items at a time, and returns one field of each item.
 func (s *testServer) walk(path, key, field string) (values []string) {
 	s.t.Helper()
+	if !strings.HasPrefix(path, "/v1/failures") { // whose pages have one size
+		path += "&limit=2"
+	}
 	for cursor := ""; ; {
-		page := s.do("GET", path+"&limit=2&cursor="+cursor, key, "").want(200)
+		page := s.do("GET", path+"&cursor="+cursor, key, "").want(200)
 		for _, item := range page["data"].([]any) {
 			value, _ := item.(map[string]any)[field].(string)
 			values = append(values, value)

@@ -335,7 +335,7 @@ func TestConsistencyParameter(t *testing.T) {
 	s := startNode(t, c)
 	key := s.account()
 	for query, want := range map[string]int{
-		"?consistency=strong": 200, "?consistency=stale": 200, "?consistency=": 200, "?consistency=eventual": 400, "?consistency=Stale": 400,
+		"?consistency=strong": 200, "?consistency=stale": 200, "?consistency=": 400, "?consistency=eventual": 400, "?consistency=Stale": 400,
 	} {
 		a := s.do("GET", "/v1/deliveries"+query, key, "")
 		if a.status != want || strings.Contains(a.body, "warnings") {

@@ -185,7 +185,7 @@ func TestList(t *testing.T) {
 	same("since the beginning", whole("?since=0000-01-01T00:00:00Z&until=9999-12-31T23:59:59Z"), ids)
 	same("until", whole("?until=2020-01-01T00:00:00Z"), nil)
 	same("until with an offset", whole("?until=2099-01-01T00:00:00%2B02:00"), ids)
-	same("empty parameters", whole("?label=&limit=&cursor="), ids)
+	same("empty parameters", whole("?limit=&cursor="), ids)
 
 	refuse := func(query string, words ...string) {
 		t.Helper()
@@ -217,28 +217,6 @@ func TestListHasAtMostHundredDeliveriesOnAPage(t *testing.T) {
 		page := s.do("GET", "/v1/deliveries?limit="+limit, key, "").want(200)
 		if n := len(page["data"].([]any)); n != 100 || page["next_cursor"] == nil {
 			t.Errorf("limit %s: %d deliveries and the cursor %v, want 100 and a cursor", limit, n, page["next_cursor"])
-		}
-	}
-}
-
-// A misspelled parameter widens a list, so every list warns about it, even lists without
-// parameters.
-func TestListsWarnOfUnknownParameters(t *testing.T) {
-	t.Parallel()
-	s, key := startDev(t)
-	for _, path := range []string{"deliveries", "dead-letters", "keys", "domains", "jobs", "replays", "accounts"} {
-		token := key
-		if path == "accounts" {
-			token = adminToken
-		}
-		for _, query := range []string{"stauts=queued", "stauts=", "stauts"} {
-			got := s.do("GET", "/v1/"+path+"?"+query, token, "").want(200)
-			if fmt.Sprint(got["warnings"]) != `[unknown query parameter "stauts" ignored]` {
-				t.Errorf("%s?%s: warnings %v", path, query, got["warnings"])
-			}
-		}
-		if got := s.do("GET", "/v1/"+path, token, "").want(200); got["warnings"] != nil {
-			t.Errorf("%s: warnings %v", path, got["warnings"])
 		}
 	}
 }

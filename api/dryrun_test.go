@@ -1,6 +1,7 @@
 package api
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -9,33 +10,32 @@ import (
 	"github.com/harepost/harepost/test/must"
 )
 
+// with returns the request with a further parameter and a further field, either of which may be empty. It
+// returns none for a field of a batch, which has no top level for it.
+func (r matrixRequest) with(query, field string) []matrixRequest {
+	if query != "" && strings.Contains(r.target, "?") {
+		r.target += "&" + query
+	} else if query != "" {
+		r.target += "?" + query
+	}
+	switch {
+	case field == "":
+	case r.body == "" || r.body == "{}":
+		r.body = "{" + field + "}"
+	case r.body[0] == '{':
+		r.body = "{" + field + "," + r.body[1:]
+	default:
+		return nil
+	}
+	return []matrixRequest{r}
+}
+
 // dryRunsOf returns a request with each spelling of a dry run, in each place.
 func dryRunsOf(r matrixRequest) (all []matrixRequest) {
-	with := func(query, field string) {
-		v := r
-		if query != "" && strings.Contains(v.target, "?") {
-			v.target += "&" + query
-		} else if query != "" {
-			v.target += "?" + query
-		}
-		switch {
-		case field == "":
-		case v.body == "" || v.body == "{}":
-			v.body = "{" + field + "}"
-		case v.body[0] == '{':
-			v.body = "{" + field + "," + v.body[1:]
-		default: // a batch has no top level for it
-			return
-		}
-		all = append(all, v)
-	}
 	for _, name := range []string{"dry_run", "dryRun", "dry-run", "DRYRUN"} {
-		with(name+"=true", "")
-		with("", `"`+name+`":true`)
+		all = slices.Concat(all, r.with(name+"=true", ""), r.with("", `"`+name+`":true`))
 	}
-	with("dry_run=false", `"dryRun":true`)
-	with("dryRun=true", `"dry_run":false`)
-	return all
+	return slices.Concat(all, r.with("dry_run=false", `"dryRun":true`), r.with("dryRun=true", `"dry_run":false`))
 }
 
 func TestDryRunChangesNothingAtAnyRoute(t *testing.T) {

@@ -51,7 +51,7 @@ func TestListFiltersByLastAttemptAndDestination(t *testing.T) {
 	origin, ids := createFailures(t, s, key)
 	for query, names := range map[string]string{
 		"target_contains=needle":       "500a",
-		"response_status=501&cause=":   "501",
+		"response_status=501&cursor=":  "501",
 		"response_status=2xx":          "ok",
 		"response_status=5xx":          "500a 500b 501 flow retrying",
 		"response_status=none":         "reset",

@@ -107,7 +107,7 @@ func TestEveryKindOfWorkNamesItsKey(t *testing.T) {
 	listed := func(path string) (n int) {
 		t.Helper()
 		r := s.do("GET", path+"key_id="+id, key, "")
-		if n = len(r.want(200)["data"].([]any)); strings.Count(r.body, named) != n || strings.Contains(r.body, "warnings") {
+		if n = len(r.want(200)["data"].([]any)); strings.Count(r.body, named) != n {
 			t.Errorf("%s has %s", path, r.body)
 		}
 		return n

@@ -328,6 +328,11 @@ func (r *tour) ask(s *testServer, status int, method, path, param, key, body str
 
 // particular provokes the errors that only some operations return.
 func (r *tour) particular() {
+	dev := startServer(r.t, Options{Dev: true}, nil)
+	devKey, reminder := dev.account(), `{"target":"http://localhost:19999/","idempotency_key":"a","delay_ms":3600000}`
+	dev.do("POST", "/v1/deliveries/"+dev.sendOK(devKey, reminder)+"/cancel", devKey, "").want(200)
+	r.ask(dev, 409, "POST", "/v1/send", "", devKey, reminder)
+
 	s := startServer(r.t, Options{RequestBytes: 50_000}, func(o *engine.Options) { o.RatePerMinute = 1 })
 	key := s.account()
 	r.ask(s, 413, "POST", "/v1/send", "", key, strings.Repeat(" ", 50_001))

@@ -31,7 +31,7 @@ func TestOrderingIsShown(t *testing.T) {
 	if d["status"] != "queued" || d["ordering_key"] != "k" || d["on_failure"] != "block" || d["waiting_for"] != "order" {
 		t.Errorf("behind a dead letter: %v", d)
 	}
-	for query, want := range map[string]int{"?ordering_key=k": 3, "?ordering_key=other": 0, "?ordering_key=": 4} {
+	for query, want := range map[string]int{"?ordering_key=k": 3, "?ordering_key=other": 0, "": 4} {
 		page := s.do("GET", "/v1/deliveries"+query, key, "").want(200)
 		if got := len(page["data"].([]any)); got != want {
 			t.Errorf("%s: %d deliveries, want %d", query, got, want)

@@ -113,7 +113,9 @@ func readConsistency(c *web.Call) (stale bool, err error) {
 	}
 	args := c.HTTP.QueryArgs()
 	value := string(args.Peek("consistency"))
-	args.Del("consistency")
+	if value != "" && len(args.PeekMulti("consistency")) == 1 { // otherwise the dialect judges it
+		args.Del("consistency")
+	}
 	switch {
 	case value == "" || value == "strong":
 		return false, nil

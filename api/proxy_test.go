@@ -122,7 +122,7 @@ func TestProxyIsTransparent(t *testing.T) {
 	key := follower.account()
 	got := startReceiver(t, 200)
 	send := `{"target":"` + got.url + `/a","body":{"n":1}}`
-	a := follower.do("POST", "/v1/send?x=%2F%20&y=a+b", key, send, "Idempotency-Key: order-1", "X-Request-Id: mine-1", "Accept: application/json")
+	a := follower.do("POST", "/v1/send?dry%5Frun=false&consistency=strong", key, send, "Idempotency-Key: order-1", "X-Request-Id: mine-1", "Accept: application/json")
 	id := a.want(202)["queue_id"].(string)
 	if a.header.Get("X-Request-Id") != "mine-1" || a.header.Get(headerNode) != "n2" {
 		t.Errorf("got %v", a.header)
@@ -130,7 +130,7 @@ func TestProxyIsTransparent(t *testing.T) {
 	head := p.last()
 	for _, want := range []string{
 		"Authorization: Bearer " + key + "\r\n", "Idempotency-Key: order-1\r\n", "X-Request-Id: mine-1\r\n", "Host: " + follower.addr + "\r\n",
-		"Accept: application/json\r\n", "\r\n/v1/send?x=%2F%20&y=a+b",
+		"Accept: application/json\r\n", "\r\n/v1/send?dry%5Frun=false&consistency=strong",
 	} {
 		if !strings.Contains(head, want) {
 			t.Errorf("the leader got\n%s\nwithout %q", head, want)

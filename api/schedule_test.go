@@ -127,14 +127,6 @@ func TestScheduleFollowsItsReceiver(t *testing.T) {
 	s.do("PUT", path, key, rareSchedule).wantParts(200, "no longer have QStash's headers")
 }
 
-func TestScheduleThatIsWrittenBackWarnsOfItsLostBody(t *testing.T) {
-	t.Parallel()
-	s, key := startDev(t)
-	s.do("PUT", "/v1/schedules/a", key, `{"cron":"@yearly","send":{"target":"http://127.0.0.1:9999/","body":{"a":1}}}`).want(201)
-	read := s.do("GET", "/v1/schedules/a", key, "").body
-	s.do("PUT", "/v1/schedules/b", key, read).wantParts(201, "the schedule now sends no body")
-}
-
 func TestScheduleIsRefusedWithTheNameOfItsField(t *testing.T) {
 	t.Parallel()
 	s := startServer(t, Options{Dev: true}, nil)
@@ -217,14 +209,14 @@ func TestScheduleHasItsWordsAndWarningsWhereverItIsShown(t *testing.T) {
 	}
 }
 
-func TestChangesOfQStashsWorkKeepItsTimeoutRangeAndNameALostZone(t *testing.T) {
+func TestChangesOfQStashsWorkKeepItsTimeoutRangeAndTheirZone(t *testing.T) {
 	t.Parallel()
 	s := startServer(t, Options{Dev: true}, nil)
 	key := s.account()
 	const url, longer = "http://localhost:19999/", `{"delivery":{"timeout_ms":120000}}`
 	s.do("POST", "/v2/schedules/"+url, key, "", "Upstash-Cron: CRON_TZ=Europe/Berlin 0 9 29 2 *", "Upstash-Schedule-Id: a", "Upstash-Timeout: 1m").want(200)
 	s.do("PATCH", "/v1/schedules/a", key, `{"send_change":`+longer+`}`).wantParts(200, `"timeout_ms":120000`)
-	s.do("PATCH", "/v1/schedules/a", key, `{"cron":"0 10 29 2 *"}`).wantParts(200, "the old expression named the time zone Europe/Berlin")
+	s.do("PATCH", "/v1/schedules/a", key, `{"cron":"0 10 29 2 *"}`).wantParts(200, `"timezone":"Europe/Berlin"`)
 
 	id := "hr_" + strings.TrimPrefix(s.publish(key, url, "", inAnHour, "Upstash-Timeout: 1m"), "msg_")
 	s.do("PATCH", "/v1/deliveries/"+id, key, longer).wantParts(200, `"timeout_ms":120000`)

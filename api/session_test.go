@@ -204,12 +204,9 @@ func TestOnlyOperatorActsForAnotherAccount(t *testing.T) {
 	large := `{"target":"` + startReceiver(t, 200).url + `","body":"` + strings.Repeat("x", 20_000) + `"}`
 	id := s.do("POST", "/v1/send"+query, adminToken, large, "Expect: 100-continue").want(202)["queue_id"].(string)
 	s.do("GET", "/v1/deliveries/"+id, key, "").want(200)
-	s.do("GET", "/v1/deliveries/"+id+query, other, "").refused(404)
+	s.do("GET", "/v1/deliveries/"+id+query, other, "").refused(400, "its own account")
 	if page := s.do("GET", "/v1/deliveries"+query, adminToken, "").want(200); len(idsOf(page)) != 1 || page["warnings"] != nil {
 		t.Errorf("the operator gets %v", page)
-	}
-	if page := s.do("GET", "/v1/deliveries"+query, other, "").want(200); len(idsOf(page)) != 0 || page["warnings"] == nil {
-		t.Errorf("another account gets %v", page)
 	}
 	purge := "/v1/dead-letters" + query + "&all=true&dry_run=true"
 	s.do("DELETE", purge, adminToken, "").want(200)

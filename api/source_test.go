@@ -68,7 +68,7 @@ func TestSourcesThatFailLeaveTheServerWorking(t *testing.T) {
 	}
 	barred := s.do("POST", "/v1/operator-tokens", adminToken, `{"scope":"read","payloads":false}`).want(201)["token"].(string)
 	s.do("GET", path+"?cursor=2", barred, "").wantParts(200, `[{"id":"3"`, `"error":"invalid method"}],"next_cursor":null`)
-	s.do("DELETE", path+"?id=1", adminToken, "").refused(400, "covers all")
+	s.do("DELETE", path+"?id=1", adminToken, "").refused(400, "id")
 	s.do("POST", path+"/retry", adminToken, "[]").wantParts(200, `"count":0`)
 	s.do("DELETE", path, adminToken, "[]").wantParts(200, `"count":0`)
 	s.do("DELETE", path, adminToken, "").wantParts(200, `"count":3`)

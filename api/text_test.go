@@ -30,7 +30,7 @@ func TestOrdinaryTextIsAcceptedAndArrivesUnchanged(t *testing.T) {
 		id := sent.want(202)["queue_id"].(string)
 		must.Equal(t, "the key at the receiver", s.receiver.next(t).header.Get("X-Harepost-Idempotency-Key"), text)
 		s.awaitFinal(s.key, id)
-		for _, filter := range []string{"deliveries?label=", "deliveries?idempotency_key=", "deliveries?ordering_key=", "deliveries?flow_key=f-", "search?q="} {
+		for _, filter := range []string{"deliveries?label=", "deliveries?idempotency_key=", "deliveries?ordering_key=", "deliveries?destination=flow:f-", "search?q="} {
 			s.do("GET", "/v1/"+filter+url.QueryEscape(text), s.key, "").wantParts(200, id)
 		}
 		s.do("POST", "/v1/destinations/flow:f-"+url.PathEscape(text)+"/pause", s.key, "").wantParts(200, `"flow:f-`+text+`"`)

@@ -84,11 +84,6 @@ func TestCredentialsAreForwardedForTrustedAccountsAndMasked(t *testing.T) {
 		t.Errorf("shown %v", shown["target"])
 	}
 
-	// The header wins, as with curl.
-	got, _ = send(`"target":"http://user:pass@` + address + `/c","headers":{"authorization":"Bearer own"}`)
-	if v := got.header.Values("Authorization"); len(v) != 1 || v[0] != "Bearer own" {
-		t.Errorf("received %v", v)
-	}
 	s.do("POST", "/v1/send", key, `{"target":"http://a%3A:b@`+address+`/"}`).refused(400, "colon")
 	if log := s.log.String(); strings.Contains(log, "hush") || strings.Contains(log, "dXNAZXI6cDpzcw") {
 		t.Errorf("a credential is in the log: %s", log)

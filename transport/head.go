@@ -116,14 +116,11 @@ var reservedHeaders = []string{
 	"Transfer-Encoding", "Upgrade", "Expect", "Authorization", "Cookie", "User-Agent",
 }
 
-var reservedPrefixes = []string{"X-Harepost-", "Webhook-", "Proxy-"}
+var reservedPrefixes = []string{"X-Harepost-", "Proxy-"}
 
 // forwards reports whether the header of req with this name is sent.
 func forwards(req *Request, name string) bool {
-	if claimed, sent := req.profile().claims(name); claimed {
-		return sent
-	}
-	return !reserved(name) || req.Credentials && weburl.IsCredential(name)
+	return !req.profile().withholds(req, name) && (!reserved(name) || req.Credentials && weburl.IsCredential(name))
 }
 
 func hasPrefixFold(name, prefix string) bool {

@@ -85,11 +85,15 @@ func TestReservedHeadersAreNeverSent(t *testing.T) {
 		"Host", "host", "Content-Length", "content-length", "Connection", "Keep-Alive", "Proxy-Authorization",
 		"proxy-connection", "TE", "te", "Trailer", "Transfer-Encoding", "TRANSFER-encoding", "Upgrade", "Expect",
 		"Authorization", "Cookie", "X-Harepost-Signature", "x-harepost-attempt", "X-Harepost-Anything",
-		"webhook-id", "Webhook-Signature", "", "a b", "a:b", "a\r\nb", "é", "Content-Length ",
+		"", "a b", "a:b", "a\r\nb", "é", "Content-Length ",
 	} {
 		if got := wire(t, func(r *Request) { r.Headers = []Header{{name, "chunked"}} }); got != plain {
 			t.Errorf("%q was sent:\n%s", name, got)
 		}
+	}
+	own := []Header{{"webhook-id", "own"}, {"Webhook-Signature", "own"}}
+	if got := wire(t, func(r *Request) { r.Headers, r.Secrets = own, []string{"whsec_AAAA"} }); strings.Contains(got, "own") {
+		t.Errorf("a signed request has its sender's signature:\n%s", got)
 	}
 	for _, value := range []string{"a\r\nb: c", "a\nb", "a\rb", "\x00", "\x7f"} {
 		if got := wire(t, func(r *Request) { r.Headers = []Header{{"X-A", value}} }); got != plain {

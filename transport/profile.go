@@ -1,8 +1,9 @@
 package transport
 
 import (
-	"strings"
 	"time"
+
+	"github.com/harepost/harepost/internal/weburl"
 )
 
 // A profile is the rules for one kind of request: a send, a message, or a QStash message.
@@ -12,8 +13,8 @@ type profile struct {
 	// sign appends the headers that identify and sign the request.
 	sign func(b []byte, req *Request, s *signers, now time.Time) []byte
 
-	// claims reports whether the profile decides about a header of the Request, and whether it is sent.
-	claims func(name string) (claimed, sent bool)
+	// withholds reports whether a header of the Request is left out, because the profile sets it.
+	withholds func(req *Request, name string) bool
 
 	// obey applies the receiver's own instructions to the result of a response.
 	obey func(head *responseHead, res *Result, now time.Time)
@@ -32,7 +33,9 @@ var (
 			}
 			return s.appendHeaders(b, req.Secrets, req.DeliveryID, bodyOf(req), now)
 		},
-		claims:   func(string) (claimed, sent bool) { return false, false },
+		withholds: func(req *Request, name string) bool { // a sender may sign for itself
+			return len(req.Secrets) > 0 && weburl.IsSignatureHeader(name)
+		},
 		obey:     func(*responseHead, *Result, time.Time) {},
 		mayBeJob: true,
 	}
@@ -40,7 +43,9 @@ var (
 		sign: func(b []byte, req *Request, _ *signers, now time.Time) []byte {
 			return appendMessageSignatures(b, req.Secrets, req.MessageID, bodyOf(req), now)
 		},
-		claims:       claimsForMessage,
+		withholds: func(_ *Request, name string) bool {
+			return hasPrefixFold(name, "Svix-") || weburl.IsSignatureHeader(name)
+		},
 		obey:         obeyEndpoint,
 		neverRejects: true, resendsAlways: true, keepsSuccess: true,
 	}
@@ -49,10 +54,7 @@ var (
 		sign: func(b []byte, req *Request, _ *signers, now time.Time) []byte {
 			return appendQStashHeaders(b, req, bodyOf(req), now)
 		},
-		claims: func(name string) (claimed, sent bool) {
-			claimed = hasPrefixFold(name, "Upstash-") || hasPrefixFold(name, "Webhook-")
-			return claimed, claimed && !isQStashHeader(name)
-		},
+		withholds: func(_ *Request, name string) bool { return isQStashHeader(name) },
 		obey: func(_ *responseHead, res *Result, now time.Time) {
 			if res.Outcome != Delivered {
 				obeyQStash(res, now)
@@ -71,13 +73,4 @@ func (r *Request) profile() *profile {
 		return &qstashProfile
 	}
 	return &sendProfile
-}
-
-// claimsForMessage withholds the headers of a message's signature. Endpoints use names like Webhook-Token.
-func claimsForMessage(name string) (claimed, sent bool) {
-	if !hasPrefixFold(name, "Webhook-") {
-		return hasPrefixFold(name, "Svix-"), false
-	}
-	part := name[len("Webhook-"):]
-	return true, !strings.EqualFold(part, "id") && !strings.EqualFold(part, "timestamp") && !strings.EqualFold(part, "signature")
 }

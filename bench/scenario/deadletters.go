@@ -165,7 +165,7 @@ func (a *deadLetterRun) addDuration(name string, took time.Duration) {
 func (a *deadLetterRun) fill(ctx context.Context) error {
 	to := "http://" + a.target.Addr(0) + "/dead"
 	f := load.NewFiller(a.client, a.o.Count, func(b []byte, n uint32) []byte {
-		return fmt.Appendf(b, `{"target":%q,"body":"%d","delivery":{"max_attempts":1}}`+"\n", to, n)
+		return fmt.Appendf(b, `{"target":%q,"body":%d,"delivery":{"max_attempts":1}}`+"\n", to, n)
 	})
 	f.Eager = true
 	if err := f.Fill(ctx); err != nil {

@@ -85,6 +85,6 @@ func (a *deadLetterRun) sendFresh(h *fasthttp.HostClient, at clock.Moment) bool 
 	req.SetRequestURI(a.engine.URL + "/v1/send")
 	req.Header.SetMethod(fasthttp.MethodPost)
 	req.Header.Set(fasthttp.HeaderAuthorization, "Bearer "+a.engine.Keys[0])
-	req.SetBodyString(fmt.Sprintf(`{"target":"http://%s/fresh","body":"%d"}`, a.target.Addr(1), int64(at)))
+	req.SetBodyString(fmt.Sprintf(`{"target":"http://%s/fresh","body":%d}`, a.target.Addr(1), int64(at)))
 	return h.Do(req, resp) == nil && resp.StatusCode() == fasthttp.StatusAccepted
 }

@@ -27,3 +27,8 @@ func IsReservedHeader(name string) bool {
 		return strings.HasPrefix(name, p)
 	})
 }
+
+// IsSignatureHeader reports whether a header is one of the three that carry a signature of Standard Webhooks.
+func IsSignatureHeader(name string) bool {
+	return strings.EqualFold(name, "Webhook-Id") || strings.EqualFold(name, "Webhook-Timestamp") || strings.EqualFold(name, "Webhook-Signature")
+}

@@ -23,8 +23,18 @@ func (o *Object) AcceptIf(match func(name []byte) bool) {
 	}
 }
 
+// Shown is like Field, for a member that only the server writes. It is never suggested.
+func (o *Object) Shown(name string) Field {
+	defer func() { o.asked = o.asked[:len(o.asked)-1] }()
+	return o.Field(name)
+}
+
+// Suggest adds the paths of fields that another decoder reads, for the advice about an unknown one.
+func (o *Object) Suggest(paths ...string) { o.asked = append(o.asked, paths...) }
+
 // NamesOf returns the names in the JSON of a struct, for [Object.Accept]. Call it once for each type.
 func NamesOf[T any]() (names []string) {
+	names = []string{"warnings"} // which may follow any response
 	for _, field := range reflect.VisibleFields(reflect.TypeFor[T]()) {
 		if name, _, _ := strings.Cut(field.Tag.Get("json"), ","); name != "" && name != "-" {
 			names = append(names, name)
@@ -76,7 +86,8 @@ func (f Field) Advice() string { return jsondec.AdviseOnUnknown(nameOf(f), f.kno
 func (f Field) knownPaths() (paths []string) {
 	var enclosing []*Object
 	for o := f.parent; ; o = o.of.parent {
-		if enclosing = append(enclosing, o); o.of == nil {
+		enclosing = append(enclosing, o)
+		if o.of == nil {
 			break
 		}
 	}

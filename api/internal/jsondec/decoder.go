@@ -65,6 +65,9 @@ func (d *Decoder) Reset(src []byte) {
 	d.Warnings.reset()
 }
 
+// Source returns the whole body.
+func (d *Decoder) Source() []byte { return d.src }
+
 // TrimMark removes the byte order mark of UTF-8, because clients send files as they are.
 func TrimMark(body []byte) []byte { return bytes.TrimPrefix(body, []byte("\ufeff")) }
 

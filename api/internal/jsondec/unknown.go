@@ -100,4 +100,5 @@ const minStemChars = 4
 // synonyms has what other services call a field, and its name here, both without delimiters.
 var synonyms = map[string]string{
 	"url": "target", "payload": "body", "data": "body", "json": "body", "sendat": "notbefore", "retries": "maxattempts", "readonly": "scope",
+	"state": "status", "status": "state",
 }

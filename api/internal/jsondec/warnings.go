@@ -6,8 +6,6 @@ import (
 
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
-
-	"github.com/harepost/harepost/api/internal/problem"
 )
 
 // Warnings collects the warnings of a successful response. Their number is limited, because a
@@ -30,11 +28,6 @@ func (w *Warnings) Warn(text string) {
 		return
 	}
 	w.List = append(w.List, text)
-}
-
-// UnknownParameter warns about an ignored query parameter.
-func (w *Warnings) UnknownParameter(name string) {
-	w.Warn("unknown query parameter " + problem.Quote([]byte(name)) + " ignored")
 }
 
 // Texts returns the warnings as a response lists them.

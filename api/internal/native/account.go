@@ -48,6 +48,12 @@ type newAccountJSON struct {
 func (h *Handlers) CreateAccount(c *web.Call) error {
 	in := c.Body()
 	name, trusted := readName(in), *cmp.Or(in.Field("trusted").OptBool(), &h.TrustedAccounts)
+	if in.Shown("created_at").Given() { // a copy of another account
+		in.Accept("account_id", "warnings")
+		if suspended := in.Shown("suspended"); suspended.Bool() {
+			suspended.Fail("cannot be true for a new account: create it, then suspend it")
+		}
+	}
 	w, err := in.Finish()
 	if err != nil {
 		return err
@@ -95,7 +101,7 @@ func checkName(name string) error { return problem.CheckText("name", name, 1, Ma
 
 // ListAccounts handles GET /v1/accounts. Accounts are sorted by id, which is also the cursor.
 func (h *Handlers) ListAccounts(c *web.Call) error {
-	q, err := readList(h, c, parseAccountCursor, func(_, _ string) (bool, error) { return false, nil })
+	q, err := readList(h, c, parseAccountCursor, nil)
 	if err != nil {
 		return err
 	}
@@ -104,7 +110,7 @@ func (h *Handlers) ListAccounts(c *web.Call) error {
 	if page.Cut {
 		next = page.Last.ID
 	}
-	return writeList(c, page.Data, nextJSON{jsonenc.If(next != 0, next.String())}, &q.warnings)
+	return writeList(c, page.Data, nextJSON{jsonenc.If(next != 0, next.String())})
 }
 
 func parseAccountCursor(text string) (engine.AccountID, bool) {
@@ -133,7 +139,8 @@ func (h *Handlers) ChangeAccount(c *web.Call) error {
 	}
 	in := c.Body()
 	change := readAccountChange(in)
-	in.Warn(in.Field("account_id").Fixed(id.String()))
+	in.Accept(accountMembers...)
+	refuseRename(in, "account_id", id.String(), func(other string) bool { _, ok := parseAccountCursor(other); return ok })
 	w, err := in.Finish()
 	if err != nil {
 		return err

@@ -131,7 +131,7 @@ func (h *Handlers) credential(header *fasthttp.RequestHeader) ([]byte, error) {
 }
 
 // accountOf returns an API key's account, or the account that the operator names with account_id.
-// With an API key, account_id is left to the handler as an unknown parameter.
+// With an API key, checkParameters judges account_id.
 func (h *Handlers) accountOf(key []byte, u *fasthttp.URI) (engine.AccountID, web.Caller, error) {
 	if len(accountParameter(u)) == 0 || !h.claimsOperator(key) {
 		return h.authenticate(key)

@@ -61,6 +61,11 @@ func (h *Handlers) sendBatch(c *web.Call) error {
 	if err := c.SendBatch(sends, results); err != nil {
 		return err
 	}
+	for i := range results {
+		if results[i].Err == nil {
+			results[i].Err = h.Sends.CheckOriginal(c.Account, results[i].Receipt)
+		}
+	}
 	c.NoteRefusedSends(results, false)
 	status, b := fasthttp.StatusAccepted, append(make([]byte, 0, 16+web.BatchResultBytes*len(items)), '{')
 	if h.refusesAll(results) {
@@ -138,7 +143,6 @@ type refusedSendJSON struct {
 func (h *Handlers) appendBatchResult(b []byte, c *web.Call, item *batchItem, result *engine.SendResult) []byte {
 	if result.Err == nil {
 		warnOfWithholding(&item.send, &item.warnings)
-		h.Sends.WarnOfFutileSend(c.Account, &item.send, result.Receipt, &item.warnings)
 		h.Sends.WarnOfReusedKey(c.Account, &item.send, result.Receipt, &item.warnings)
 		b = sendreq.AppendReceipt(b, item.send.IdempotencyKey, result.Receipt, &item.warnings)
 		return b[:len(b)-1] // drop the newline

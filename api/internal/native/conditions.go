@@ -35,5 +35,5 @@ func (h *Handlers) listConditions(c *web.Call) error {
 			}
 		}
 	}
-	return q.Respond(c, h.warnOfParameters(c, "account_id", "app_id", "kind", "limit"))
+	return q.Respond(c)
 }

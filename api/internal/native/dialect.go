@@ -3,6 +3,7 @@ package native
 import (
 	"bytes"
 	"slices"
+	"strings"
 
 	"errors"
 
@@ -29,6 +30,9 @@ func (h *Handlers) Dialect(more ...web.Route) *web.Dialect {
 	for i := range routes {
 		if routes[i].Access == Account {
 			routes[i].Handle = h.hideAccountParameter(routes[i].Handle)
+		}
+		if strings.HasPrefix(routes[i].Path, "/v1/") {
+			routes[i].Handle = h.refuseUndocumented(&routes[i])
 		}
 	}
 	return &web.Dialect{

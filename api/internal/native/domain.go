@@ -66,7 +66,7 @@ func (h *Handlers) ListDomains(c *web.Call) error {
 		domainTimesJSON
 	}
 	data := jsonenc.Each(list, func(d *engine.Domain) listed { return listed{showDomain(d, false), showDomainTimes(d)} })
-	return writeList(c, data, nil, h.warnOfParameters(c))
+	return writeList(c, data)
 }
 
 // GetDomain handles GET /v1/domains/{domain}.
@@ -128,7 +128,7 @@ func showDomainTimes(d *engine.Domain) domainTimesJSON {
 
 // parseDomainBody reads {"domain": string}.
 func (h *Handlers) parseDomainBody(c *web.Call) (string, *jsondec.Warnings, error) {
-	text, w, err := readSoleText(c, "domain")
+	text, w, err := readSoleText(c, "domain", domainMembers...)
 	if err != nil {
 		return "", nil, err
 	}

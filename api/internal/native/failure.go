@@ -16,9 +16,6 @@ func (h *Handlers) ListFailures(c *web.Call) error {
 	if err != nil {
 		return err
 	}
-	if c.HTTP.QueryArgs().Has("limit") {
-		q.warnings.UnknownParameter("limit")
-	}
 	f.Failed = true
 	if f.Status != 0 && !f.Wants(f.Status) {
 		return problem.Invalid("status", strconv.Quote(f.Status.String()), "retrying, dead_letter or rejected")

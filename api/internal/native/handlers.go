@@ -19,6 +19,9 @@ type Handlers struct {
 	SignIns    *session.Limiter
 	BatchSends int // the limit of one batch
 
+	// Parameters returns the names of each operation's query parameters, by the operation's id.
+	Parameters func() map[string][]string
+
 	OpenSignup      bool // anyone may create an account
 	TrustedAccounts bool // new accounts are trusted by default
 	Console         bool // sessions work, and the admin token may act for any account

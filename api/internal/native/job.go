@@ -31,7 +31,7 @@ func (h *Handlers) writeJobs(c *web.Call, shown func(*engine.Job) bool) error {
 		return err
 	}
 	jobs = slices.DeleteFunc(jobs, func(j engine.Job) bool { return !shown(&j) })
-	return writeList(c, jsonenc.Each(jobs, showJob), nil, h.warnOfParameters(c))
+	return writeList(c, jsonenc.Each(jobs, showJob))
 }
 
 // GetJob handles GET /v1/jobs/{id}.

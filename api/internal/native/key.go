@@ -24,7 +24,7 @@ var errLastKey = &problem.Problem{
 // ListKeys handles GET /v1/keys. The engine limits the keys per account, so there is no paging.
 func (h *Handlers) ListKeys(c *web.Call) error {
 	keys := h.Engine.Accounts().Keys(c.Account)
-	return writeList(c, jsonenc.Each(keys, showKey), nil, h.warnOfParameters(c))
+	return writeList(c, jsonenc.Each(keys, showKey))
 }
 
 type newKeyJSON struct {
@@ -104,7 +104,7 @@ func (h *Handlers) DeleteKey(c *web.Call) error {
 
 // ListOperatorTokens handles GET /v1/operator-tokens. Their number is limited like an account's keys.
 func (h *Handlers) ListOperatorTokens(c *web.Call) error {
-	return writeList(c, jsonenc.Each(h.Engine.Accounts().OperatorTokens(), showKey), nil, h.warnOfParameters(c))
+	return writeList(c, jsonenc.Each(h.Engine.Accounts().OperatorTokens(), showKey))
 }
 
 type newTokenJSON struct {

@@ -32,11 +32,6 @@ type keyRequest struct {
 
 // parseKeyRequest reads a body, which may be absent. A typo must not make a key stronger.
 func parseKeyRequest(c *web.Call, scopes []account.Scope) (k keyRequest, err error) {
-	for name := range c.HTTP.QueryArgs().All() {
-		if restrictionField.Match(name) {
-			return k, problem.Refused("parameter "+problem.Quote(name), `put restrictions into the JSON body, such as {"scope":"read"}`)
-		}
-	}
 	in := c.OptionalBody()
 	if name := readName(in); name != nil {
 		k.Name = *name
@@ -54,6 +49,8 @@ func parseKeyRequest(c *web.Call, scopes []account.Scope) (k keyRequest, err err
 	}
 	if len(in.Names(restrictionField.Match)) > 0 {
 		in.Strict()
+	} else if in.Shown("created_at").Given() {
+		in.Accept(keyMembers...)
 	}
 	k.warnings, err = in.Finish()
 	return k, err

@@ -24,7 +24,7 @@ func (h *Handlers) sendRoutes() []web.Route {
 			Description: "Responds as soon as the send is on disk, without waiting for an attempt. A send that is repeated with its idempotency key within " +
 				"24 h is not queued again.",
 			Params: []string{"IdempotencyHeader"}, In: "Send", Out: web.Out(202, "Receipt", "Accepted: the send is durable. It is not delivered yet."),
-			Responses: []string{"Forbidden", "RateLimited", "StorageFull"},
+			Responses: []string{"Forbidden", "OriginalEnded", "RateLimited", "StorageFull"},
 		}},
 		{Method: "POST", Path: batchPath, Access: Account, Scope: web.Send, Handle: h.sendBatch, Around: web.ReserveForwardedBatch, Doc: web.Doc{
 			ID: "sendBatch", Tag: "Deliveries", Summary: "Queue many requests for delivery",
@@ -184,7 +184,8 @@ func (h *Handlers) scheduleRoutes() []web.Route {
 		}},
 		{Method: "POST", Path: schedulesPath, Access: Account, Scope: web.Full, Handle: h.createSchedule, Doc: web.Doc{
 			ID: "createSchedule", Tag: "Schedules", Summary: "Create a schedule",
-			Description: "The schedule gets a random id. To choose the id, or to repeat the request safely, use PUT.",
+			Description: "The server chooses the id; to choose it yourself, use PUT.",
+			Params:      []string{"ScheduleKey"},
 			In:          "ScheduleRequest", Out: web.Out(201, "Schedule", "The schedule was created."),
 			Responses: []string{"Forbidden", "StorageFull"},
 		}},
@@ -195,13 +196,13 @@ func (h *Handlers) scheduleRoutes() []web.Route {
 		}},
 		{Method: "PUT", Path: schedulePath, Access: Account, Scope: web.Full, Handle: h.putSchedule, Doc: web.Doc{
 			ID: "putSchedule", Tag: "Schedules", Summary: "Create or replace a schedule",
-			Description: "A replaced schedule keeps its runs, and stays paused unless the request has `paused`.",
+			Description: "A replaced schedule keeps its runs, and stays paused unless the request has `paused`. A schedule that is written back as it was read keeps its body and headers.",
 			In:          "ScheduleRequest", Out: web.Out(200, "Schedule", "The schedule was replaced.").Or(201, "Schedule", "The schedule was created."),
 			Responses: []string{"Forbidden", "StorageFull"},
 		}},
 		{Method: "PATCH", Path: schedulePath, Access: Account, Scope: web.Full, Handle: h.changeSchedule, Doc: web.Doc{
 			ID: "changeSchedule", Tag: "Schedules", Summary: "Change a schedule",
-			Description: "Omitted and null fields keep their values. `send` replaces the whole send, and `send_change` changes its target, headers or " +
+			Description: "Omitted and null fields keep their values. `send` replaces the whole send, and must give the body and headers if the old one has any. `send_change` changes its target, headers or " +
 				"policy as for a delivery.",
 			In: "ScheduleRequest", Out: web.Out(200, "Schedule", "The changed schedule"),
 			Responses: []string{"Forbidden", "Unchangeable", "StorageFull"},

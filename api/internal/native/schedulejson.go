@@ -117,7 +117,7 @@ type scheduledSendJSON struct {
 func showListedSchedule(s *engine.Schedule) listedScheduleJSON {
 	v := listedScheduleJSON{
 		ID: s.ID, Description: s.Description, Cron: s.Cron, Zone: s.Location.String(), Paused: s.Paused, SkipIfPending: s.SkipIfPending,
-		Target: cmp.Or(s.Send.Target.URL, "group:"+s.Send.QStash.Group), Method: s.Send.Method,
+		Target: showScheduledTarget(&s.Send), Method: s.Send.Method,
 		CreatedAt: s.CreatedAt, UpdatedAt: s.UpdatedAt, WaitingFor: s.WaitingFor, Runs: runCountsJSON{s.Made, s.Skipped, s.Missed}, MissedAt: s.MissedAt,
 		KeyID: showMaker(s.Send.KeyID), NextRuns: showLocalTimes(s.Upcoming, s.Location),
 	}
@@ -149,14 +149,22 @@ func showRuns(s *engine.Schedule) (runs []runJSON) {
 
 // showSchedule returns a schedule's JSON. It lists the warnings about the request first, and then the
 // warnings about the schedule's times.
-func showSchedule(c *web.Call, s *engine.Schedule, withPayload bool, w *jsondec.Warnings) scheduleJSON {
-	t, listed := &s.Send, showListedSchedule(s)
+func showSchedule(to *web.Caller, s *engine.Schedule, withPayload bool, w *jsondec.Warnings) scheduleJSON {
+	listed := showListedSchedule(s)
 	for _, warning := range listed.Warnings {
 		w.Warn(warning)
 	}
 	listed.Warnings = w.Texts()
+	return scheduleJSON{listed, showRuns(s), s.Send.BodyBytes, showScheduledSend(to, &s.Send, withPayload), s.Send.QStash.Enabled}
+}
+
+func showScheduledTarget(t *engine.ScheduledSend) string {
+	return cmp.Or(t.Target.URL, "group:"+t.QStash.Group)
+}
+
+func showScheduledSend(to *web.Caller, t *engine.ScheduledSend, withPayload bool) scheduledSendJSON {
 	send := scheduledSendJSON{
-		Target: listed.Target, Method: t.Method, Policy: showPolicy(&t.Policy), Sign: t.Sign, Metadata: t.Metadata, Labels: t.Labels,
+		Target: showScheduledTarget(t), Method: t.Method, Policy: showPolicy(&t.Policy), Sign: t.Sign, Metadata: t.Metadata, Labels: t.Labels,
 		Delay: t.Delay.Milliseconds(), FlowKey: t.Flow.Key, Rate: t.Flow.Rate, Parallelism: t.Flow.Parallelism,
 		Quota: showQuota(t.Flow.Quota), Params: t.Params,
 	}
@@ -167,14 +175,14 @@ func showSchedule(c *web.Call, s *engine.Schedule, withPayload bool, w *jsondec.
 		send.OrderingKey, send.OnFailure = o.Key, o.OnFailure
 	}
 	if withPayload {
-		p := showPayload(&c.Caller, &d)
+		p := showPayload(to, &d)
 		send.Headers, send.Body, send.Encoding = p.Headers, p.Body, p.Encoding
 		if t.Callback != nil {
-			send.Callback.Headers = showHeaders(&c.Caller, t.Callback.Headers, &t.Params)
+			send.Callback.Headers = showHeaders(to, t.Callback.Headers, &t.Params)
 		}
 		if t.FailureCallback != nil {
-			send.FailureCallback.Headers = showHeaders(&c.Caller, t.FailureCallback.Headers, &t.Params)
+			send.FailureCallback.Headers = showHeaders(to, t.FailureCallback.Headers, &t.Params)
 		}
 	}
-	return scheduleJSON{listed, showRuns(s), t.BodyBytes, send, t.QStash.Enabled}
+	return send
 }

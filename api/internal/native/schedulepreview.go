@@ -54,7 +54,7 @@ func (h *Handlers) previewSchedule(c *web.Call) error {
 	if len(next) == 0 {
 		return sendreq.ExplainCron("cron", times.NoTimesError())
 	}
-	w := h.warnOfParameters(c, "cron", "timezone", "count", "after")
+	w := &jsondec.Warnings{Limit: h.MaxWarnings}
 	for _, warning := range times.Warnings() {
 		w.Warn(warning)
 	}

@@ -53,6 +53,7 @@ func (h *Handlers) RotateSigningSecret(c *web.Call) error {
 func (h *Handlers) setSigningSecret(c *web.Call) error {
 	in := c.Body()
 	secret, overlap := in.Field("signing_secret").Text(), readOverlap(in)
+	in.Accept(secretMembers...)
 	w, err := in.Finish()
 	switch {
 	case err != nil:

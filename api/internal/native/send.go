@@ -31,10 +31,12 @@ func (h *Handlers) send(c *web.Call) error {
 	warnOfWithholding(&r.Send, &r.Warnings)
 	r.Send.Traceparent = cmp.Or(r.Send.Traceparent, c.Traceparent())
 	receipt, err := h.Engine.Send(h.Context, c.Account, &r.Send)
+	if err == nil {
+		err = h.Sends.CheckOriginal(c.Account, receipt)
+	}
 	if err != nil {
 		return err
 	}
-	h.Sends.WarnOfFutileSend(c.Account, &r.Send, receipt, &r.Warnings)
 	h.Sends.WarnOfReusedKey(c.Account, &r.Send, receipt, &r.Warnings)
 	c.BatchResponse()
 	jsonenc.WriteAppended(c.HTTP, fasthttp.StatusAccepted, func(b []byte) []byte { return sendreq.AppendReceipt(b, r.Send.IdempotencyKey, receipt, &r.Warnings) })

@@ -56,7 +56,7 @@ func (h *Handlers) listSources(c *web.Call) error {
 		}
 		list = append(list, v)
 	}
-	return writeList(c, list, nil, h.warnOfParameters(c))
+	return writeList(c, list)
 }
 
 func (h *Handlers) sourceOf(c *web.Call) (*source.Source, error) {
@@ -85,7 +85,7 @@ func (h *Handlers) listRefused(c *web.Call) error {
 		n, err := strconv.ParseUint(text, 10, 63)
 		return n, err == nil
 	}
-	q, err := readList(h, c, parseCursor, func(_, _ string) (known bool, _ error) { return false, nil })
+	q, err := readList(h, c, parseCursor, nil)
 	if err != nil {
 		return err
 	}
@@ -103,7 +103,7 @@ func (h *Handlers) listRefused(c *web.Call) error {
 			v.Error = source.Summary(v.Error)
 		}
 		return v
-	}), next, &q.warnings)
+	}), next)
 }
 
 type refusedCountJSON struct {
@@ -117,14 +117,7 @@ func (h *Handlers) changeRefused(action audit.Action, change func(*source.Source
 		if err != nil {
 			return err
 		}
-		// A caller who sends a filter must not lose all requests.
-		err = c.RefuseFields("this route takes none, and covers all refused requests")
-		for name := range c.HTTP.QueryArgs().All() {
-			if string(name) != "account_id" { // which the operator's other routes ignore too
-				err = problem.Refused("parameter "+problem.Quote(name), "this route takes none, and covers all refused requests")
-			}
-		}
-		if err != nil {
+		if err := c.RefuseFields("this route takes none, and covers all refused requests"); err != nil {
 			return err
 		}
 		if jsondec.IsEmptyArray(c.HTTP.PostBody()) {

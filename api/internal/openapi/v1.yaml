@@ -9,7 +9,7 @@ info:
   description: |-
     A send creates a delivery to a target. Harepost attempts it until it is delivered, rejected, or out of attempts.
 
-    Every response has an X-Request-Id header, which a request may supply. An unsupported method returns 405 with Allow, and an unknown path returns 404. HEAD works wherever GET does, and OPTIONS returns 204 with Allow. Unknown request fields are ignored and listed in `warnings`, except in bulk operations, where a typo could widen the filter. The limits in this document are defaults, and server flags can change some of them.
+    Every response has an X-Request-Id header, which a request may supply. An unsupported method returns 405 with Allow, and an unknown path returns 404. HEAD works wherever GET does, and OPTIONS returns 204 with Allow. An unknown field returns 400, unless it is null or a part of what the server has shown. So does a query parameter that is unknown or has two values, and an empty one other than `cursor`, `limit` and `prefix`. The limits in this document are defaults, and server flags can change some of them.
 
     Each operation names the scope that it needs in `x-scope`. `full` covers every scope, and `support` also covers `read`. A key or operator token with another scope gets 403.
 
@@ -45,6 +45,7 @@ x-packages:
   credentialview: api/internal/credentialview
   native: api/internal/native
   problem: api/internal/problem
+  sendreq: api/internal/sendreq
   qstash: api/internal/qstash
   svix: api/internal/svix
 
@@ -85,7 +86,7 @@ components:
       x-every-response: true
       description: Present if the request asks for a dry run at a route that has none, and was carried out
       schema: {type: string, maxLength: 2048}
-      example: dry_run is ignored, because this route has no dry run
+      example: the application has moved to another server
     Retry-After: {required: true, description: Whole seconds to wait before retrying, schema: {type: integer, minimum: 1, maximum: 60}, example: 1}
     Allow:
       required: true
@@ -297,6 +298,12 @@ components:
       description: An alternative to the idempotency_key field. The value may be quoted. If both are given, they must be equal.
       schema: {type: string, maxLength: 255}
       example: ord_123-paid
+    ScheduleKey:
+      name: Idempotency-Key
+      in: header
+      description: A repeat with the same key and body returns the schedule that the first request has created, for as long as that exists.
+      schema: {type: string, maxLength: 255}
+      example: nightly-report
     StatsPeriod: {name: period, in: query, description: 'hour has 60 buckets of a minute, day 24 of an hour, and week 28 of six hours.', schema: {type: string, enum: [hour, day, week], default: day}, example: week}
     IncludePayload: {name: include, in: query, description: Set to payload to include the headers and body., schema: {type: string, enum: [payload]}, example: payload}
     PurgeAll: {name: all, in: query, description: 'Set to true, instead of a filter, to remove all dead letters.', schema: {type: boolean}, example: true}
@@ -417,6 +424,13 @@ components:
       x-status: 409
       description: The server runs without --events-url.
       content: {application/json: {schema: {$ref: Error}, example: {error: the server sends no operator events, detail: 'start it with --events-url, such as the URL of a Slack incoming webhook'}}}
+    OriginalEnded:
+      x-status: 409
+      description: The send is a duplicate of a delivery that was canceled or has failed, so nothing will be sent.
+      content:
+        application/json:
+          schema: {$ref: OriginalEnded}
+          example: {error: nothing will be sent, detail: 'this is a duplicate of hr_06k3v9d0g1h2j3k4m5n6p7q8r8, which was canceled; send it with a new key, or replay that delivery', duplicate_of: hr_06k3v9d0g1h2j3k4m5n6p7q8r8}
     StorageFull:
       x-status: 507
       description: The server's data is at its limit (--max-data-bytes), and no finished deliveries are left to drop. Nothing was accepted. Retry after the seconds in Retry-After.
@@ -516,7 +530,7 @@ components:
       examples: [{source: account, max_attempts: 15, backoff: exponential, base_delay_ms: 1000, max_delay_ms: 3600000, jitter: full, timeout_ms: 10000, respect_retry_after: true, retry_on: [409]}]
     Send:
       type: object
-      description: 'A request to deliver. Its fields, also those of nested objects, may be named in camel case, such as `idempotencyKey`. Such a field is ignored and listed in `warnings` if its value is invalid, or if it is also given in snake case. The server also reads a fractional or negative delay, a time as a Unix number, and a key as a whole number.'
+      description: 'A request to deliver. Its fields, also those of nested objects, may be named in camel case, such as `idempotencyKey`. The server also reads a fractional or negative delay, a time as a Unix number, and a key as a whole number.'
       required: [target]
       properties:
         target: {type: string, description: 'URL to deliver to: https unless the server allows http. Its host must be covered by a verified domain.', maxLength: 2048, format: uri}
@@ -871,6 +885,11 @@ components:
         verified_at: {type: string, format: date-time, description: When the domain was verified}
         warnings: {$ref: Warnings}
       examples: [{domain: your-app.com, status: verified, verified_at: '2026-06-10T14:30:00Z'}]
+    OriginalEnded:
+      x-go: [sendreq.originalJSON, problem.Problem]
+      description: The refusal of a duplicate whose original will not be delivered.
+      properties: {error: {const: nothing will be sent}, detail: {maxLength: 256}}
+      examples: [{error: nothing will be sent, detail: 'this is a duplicate of hr_06k3v9d0g1h2j3k4m5n6p7q8r8, which has failed; send it with a new key, or replay that delivery', duplicate_of: hr_06k3v9d0g1h2j3k4m5n6p7q8r8}]
     DomainPending:
       x-go: [native.domainJSON, problem.Problem]
       description: The record was not found yet. Wait and verify again.
@@ -898,7 +917,7 @@ components:
       examples: [{data: [{id: key_0b8r1w5z6d4ja, prefix: hp_live_Qw3E, name: help desk, scope: support, payloads: false, expires_at: '2031-06-10T00:00:00Z', expired: false, created_at: '2026-06-10T14:22:10Z', last_used_at: '2026-06-10T15:04:00Z'}]}]
     KeyRequest:
       type: object
-      description: The name and the restrictions of a new API key. With a restriction, an unknown field gets 400.
+      description: The name and the restrictions of a new API key.
       properties:
         name: {type: [string, 'null'], description: 'Printable characters, without a space at either end', minLength: 1, maxLength: 128}
         scope: {type: [string, 'null'], enum: [full, send, read, support, null], default: full, description: 'send only sends; read only reads; support reads, replays and resends'}
@@ -915,7 +934,7 @@ components:
       examples: [{id: key_0b8r1w5z6d4ja, prefix: hp_live_Qw3E, name: help desk, scope: support, payloads: false, expires_at: '2031-06-10T00:00:00Z', expired: false, created_at: '2026-06-10T14:22:10Z', last_used_at: null, api_key: hp_live_Qw3Er5Ty7Ui9Op1As2Df4Gh6Jk8Lz0Xc}]
     OperatorTokenRequest:
       type: object
-      description: The name and the restrictions of a new operator token. An unknown field gets 400.
+      description: The name and the restrictions of a new operator token.
       required: [scope]
       properties:
         name: {type: [string, 'null'], description: 'Printable characters, without a space at either end', minLength: 1, maxLength: 128}
@@ -1243,7 +1262,8 @@ components:
             period_seconds: {type: integer, minimum: 1, maximum: 31622400, description: The length of a period}
           examples: [{limit: 1000, period_seconds: 86400}]
         reset_quota: {type: boolean, description: 'true ends the present period, so that the whole quota is available again'}
-      examples: [{rate: 50, parallelism: 10}, {quota: {limit: 1000, period_seconds: 86400}, reset_quota: true}, {rate: null}]
+        paused: {type: boolean, description: 'Pauses or resumes it, as its own routes do.'}
+      examples: [{rate: 50, parallelism: 10}, {quota: {limit: 1000, period_seconds: 86400}, reset_quota: true}, {rate: null, paused: false}]
     AccountPage:
       x-go: native.nextJSON
       description: A page of accounts, sorted by account_id.
@@ -1330,7 +1350,7 @@ components:
       examples: [{task: endpoint.recover, task_id: qtask_371bg508G9MoZAc2k09mXb3uEwD, app_id: app_371bc3eSyvxDvEKfbE4Lxogo9K2, endpoint_id: ep_371bc3eSyvxDvEKfbE4Lxogo9K3, queued: false, throttled: false, error: null}]
     Change:
       type: object
-      description: What to change in a delivery. Omitted fields keep their values, and an unknown field returns 400.
+      description: What to change in a delivery. Omitted fields keep their values.
       properties:
         delay_ms: {type: integer, minimum: 0, maximum: 31536000000, description: Delay from now until the next attempt; 0 runs the delivery now.}
         not_before: {type: string, format: date-time, description: 'Time of the next attempt, at most a year ahead; a past time runs the delivery now. The later of delay_ms and not_before applies.'}
@@ -1359,7 +1379,7 @@ components:
       examples: [{from: https://old.your-app.com, to: https://your-app.com/hooks}]
     BulkChange:
       type: object
-      description: A request to change deliveries by filter. An unknown field returns 400.
+      description: A request to change deliveries by filter.
       required: [filter, change]
       properties:
         filter: {$ref: Filter}
@@ -1392,7 +1412,7 @@ components:
       examples: [{dry_run: true, matched: 40000}]
     Bulk:
       type: object
-      description: A request for a bulk operation. An unknown field returns 400.
+      description: A request for a bulk operation.
       required: [filter]
       properties:
         filter: {$ref: Filter}
@@ -1403,8 +1423,8 @@ components:
       type: array
       maxItems: 17
       items: {type: string}
-      description: 'The ignored or changed parts of the request: unknown fields, fields in camel case that are not used, unknown list parameters, headers that are not forwarded, clamped numbers of the retry policy, or the body of a GET. For a send, also an idempotency key that was used with another body. For a schedule, also times that may not be the intended ones. Lists at most 16, followed by the number of others. Absent if there are none.'
-      examples: [[unknown field "delivry" ignored]]
+      description: 'Advice about a request that was accepted, such as headers that are never forwarded, clamped numbers of the retry policy, a body without a Content-Type, or times of a schedule that may not be the intended ones. Lists at most 16, followed by the number of others. Absent if there are none.'
+      examples: [[header "Host" is not forwarded]]
     NodeStanding:
       x-go: api.standingJSON
       description: The role and progress of a node in its cluster.

@@ -10,7 +10,6 @@ import (
 
 	"github.com/valyala/fasthttp"
 
-	"github.com/harepost/harepost/api/internal/jsondec"
 	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/api/internal/sendreq"
@@ -181,13 +180,11 @@ func (a *API) sendBatch(b *batch, send func([]*engine.Send, []engine.SendResult)
 	if err := send(b.sends, b.results); err != nil {
 		return err
 	}
-	w := jsondec.Warnings{Limit: 1}
-	for i, r := range b.results {
-		if r.Err == nil && len(w.List) == 0 {
-			a.Sends.WarnOfFutileSend(b.call.Account, b.sends[i], r.Receipt, &w)
+	for _, r := range b.results {
+		if r.Err == nil && a.warnOfEndedOriginal(b.call, r.Receipt) {
+			break
 		}
 	}
-	warnOfFirst(b.call, &w)
 	return nil
 }
 

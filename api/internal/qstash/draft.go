@@ -69,6 +69,9 @@ func (d *draft) finish(destination string, body []byte) error {
 		}
 	}
 	s.Body = body
+	if err := d.CheckBody(); err != nil {
+		return err
+	}
 	if s.QStash.FlowValue != "" && s.Flow.Key == "" {
 		return problem.Refused("Upstash-Flow-Control-Value", "it needs Upstash-Flow-Control-Key")
 	}

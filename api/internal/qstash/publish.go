@@ -3,7 +3,6 @@ package qstash
 import (
 	"github.com/valyala/fasthttp"
 
-	"github.com/harepost/harepost/api/internal/jsondec"
 	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine"
@@ -31,9 +30,7 @@ func (a *API) publishTo(c *web.Call, queue string) error {
 	if err != nil {
 		return err
 	}
-	w := jsondec.Warnings{Limit: 1}
-	a.Sends.WarnOfFutileSend(c.Account, &d.Send, receipt, &w)
-	warnOfFirst(c, &w)
+	a.warnOfEndedOriginal(c, receipt)
 	status := fasthttp.StatusOK
 	if receipt.Duplicate {
 		status = fasthttp.StatusAccepted
@@ -43,11 +40,13 @@ func (a *API) publishTo(c *web.Call, queue string) error {
 	return nil
 }
 
-// warnOfFirst puts a warning into a header, because the responses of /v2 have no field for it.
-func warnOfFirst(c *web.Call, w *jsondec.Warnings) {
-	if len(w.List) > 0 {
-		c.Warn(w.List[0])
+// warnOfEndedOriginal warns if a duplicate's first message will not be delivered, and reports whether it has.
+func (a *API) warnOfEndedOriginal(c *web.Call, receipt engine.Receipt) bool {
+	err := a.Sends.CheckOriginal(c.Account, receipt)
+	if err != nil {
+		c.Warn(err.Error())
 	}
+	return err != nil
 }
 
 // appendReceipt appends the response to an accepted message. url is set for a group's endpoint.

@@ -6,7 +6,6 @@ import (
 
 	"github.com/valyala/fasthttp"
 
-	"github.com/harepost/harepost/api/internal/jsondec"
 	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/api/internal/sendreq"
@@ -23,15 +22,17 @@ func (a *API) createSchedule(c *web.Call) error {
 	if times == "" {
 		return problem.Refused("Upstash-Cron", "it is missing; give five fields such as */5 * * * *")
 	}
-	if id == "" && len(header.Peek(web.HeaderIdempotencyKey))+len(header.Peek("Upstash-Deduplication-Id")) > 0 {
-		c.Warn("a key does not deduplicate schedules, so a retry makes a second one: choose the schedule's id, with Upstash-Schedule-Id")
+	key := cmp.Or(string(header.Peek("Upstash-Deduplication-Id")), string(header.Peek(web.HeaderIdempotencyKey)))
+	mayRepeat := id == "" && key != ""
+	if mayRepeat {
+		id = sendreq.ScheduleIDOf([]byte(key), c.HTTP.RequestURI(), []byte(times), c.HTTP.PostBody())
 	}
 	id = cmp.Or(id, a.Engine.Schedules().NewID())
 	if err := sendreq.CheckScheduleID("Upstash-Schedule-Id", id); err != nil {
 		return err
 	}
 	d := a.newDraft(c, nil)
-	d.scheduled = true
+	d.scheduled, d.KeepsMasks = true, true
 	defer d.Release()
 	if err := d.readRequest(); err != nil {
 		return err
@@ -47,17 +48,21 @@ func (a *API) createSchedule(c *web.Call) error {
 	if err != nil {
 		return err
 	}
-	hasNewTimes, w := false, jsondec.Warnings{Limit: 1}
+	hasNewTimes := false
 	_, _, err = a.Engine.Schedules().Update(c.Context, c.Account, id, true, func(s *engine.ScheduleSettings) error {
+		if mayRepeat && s.Cron != "" {
+			return nil
+		}
 		hasNewTimes = cron.WithZone(s.Cron, s.Zone) != times
-		sendreq.KeepMasked(&s.Send, &send, &w)
+		if err := sendreq.KeepMasked(&s.Send, &send); err != nil {
+			return err
+		}
 		s.Cron, s.Zone, s.Send = times, "", send
 		return nil
 	})
 	if err != nil {
 		return sendreq.ExplainCron("Upstash-Cron", err)
 	}
-	warnOfFirst(c, &w)
 	if parsed, err := cron.Parse(times, ""); err == nil && hasNewTimes { // applications store their schedules at each start
 		for _, warning := range parsed.Warnings() { // the response has no place for them
 			a.Log.Warn("a schedule may not run when it was meant to", "account", c.Account.String(), "schedule", id, "runs", parsed.Words(), "warning", warning)

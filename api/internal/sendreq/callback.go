@@ -45,6 +45,7 @@ func (r *Request) readCallback(field string) (*engine.Callback, error) {
 	if err := r.SetTarget(r.path("target"), alias(r.target)); err != nil {
 		return nil, err
 	}
+	r.dropSignatureHeaders()
 	if r.Send.Method == "GET" {
 		r.Warn(field + " has no body: a GET is sent without one")
 	}

@@ -4,6 +4,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/harepost/harepost/test/must"
 )
@@ -18,7 +19,7 @@ func checkSameSend(t *testing.T, what string, got, want *Request) {
 
 func TestCamelCaseIsReadLikeSnakeCase(t *testing.T) {
 	const policy = `{"max_attempts":3,"base_delay_ms":200,"max_delay_ms":2000,"timeout_ms":3000,"respect_retry_after":false,"retry_on":[409]}`
-	snake := with(`"on_failure":"skip","ordering_key":"o","body":"aGk=","body_encoding":"base64","retry_delay":"1000","idempotency_key":"k",` +
+	snake := with(`"on_failure":"skip","ordering_key":"o","body":"e30=","body_encoding":"base64","retry_delay":"1000","idempotency_key":"k",` +
 		`"expires_at":"2026-07-10T14:22:20Z","delay_ms":5,"not_before":"2026-06-10T14:22:20Z","rate":2,"flow_key":"f",` +
 		`"quota":{"limit":1,"period_seconds":60},"delivery":` + policy + `,` +
 		`"callback":{"target":"https://example.com/a","each_attempt":true,"delay_ms":7,"retry_delay":"2000"},` +
@@ -60,7 +61,7 @@ func TestUnusableCamelCaseIsRefused(t *testing.T) {
 
 	r := newParser().Acquire(0, []byte(with(`"notBefore":"2026-06-11T00:00:00Z"`)))
 	defer r.Release()
-	_, err = r.DecodeScheduled(testNow)
+	_, err = r.DecodeScheduled(testNow, time.Minute)
 	checkRefusal(t, "a schedule", err, []string{"notBefore"})
 }
 
@@ -141,7 +142,7 @@ func TestChangeAndScheduleRefuseANegativeDelay(t *testing.T) {
 	_, _, changeErr := newParser().ReadChange(0, []byte(`{"delay_ms":-0.5}`), false, testNow)
 	r := newParser().Acquire(0, []byte(with(`"delay_ms":-5`)))
 	defer r.Release()
-	if _, scheduleErr := r.DecodeScheduled(testNow); changeErr == nil || scheduleErr == nil {
+	if _, scheduleErr := r.DecodeScheduled(testNow, time.Minute); changeErr == nil || scheduleErr == nil {
 		t.Errorf("the change has the error %v, and the schedule %v", changeErr, scheduleErr)
 	}
 }

@@ -126,17 +126,13 @@ func (r *changeRequest) finishChange(now time.Time) error {
 		return err
 	}
 	c := &r.change
+	r.dropSignatureHeaders() // the delivery may be signed
 	c.SetHeaders, c.Policy, c.ExpiresAt = r.Send.Headers, r.Send.Policy, r.Send.ExpiresAt
 	if c.NextAttemptAt = r.Send.NotBefore; r.hasTime && c.NextAttemptAt.IsZero() {
 		c.NextAttemptAt = now
 	}
 	if c.KeepRetries && c.NextAttemptAt.After(now) {
 		return problem.Refused("keep_retries", "it makes an attempt now; leave out delay_ms and not_before")
-	}
-	for _, h := range c.SetHeaders {
-		if h.Value == weburl.Masked {
-			return problem.Invalid("headers."+h.Name, "the mask "+weburl.Masked, "the real value; leave the header out to keep it")
-		}
 	}
 	if !r.hasTime && !c.ChangesSend() {
 		return &problem.Problem{

@@ -61,7 +61,7 @@ func TestSendBodyEncoding(t *testing.T) {
 	} {
 		for _, members := range []string{`"body":"` + text + `","body_encoding":"base64"`, `"body_encoding":"base64","body":"` + text + `"`} {
 			r := mustDecode(t, with(members+`,"idempotency_key":"\u0041"`))
-			if !bytes.Equal(r.Send.Body, all) || len(r.Send.Headers) != 0 || len(r.List) != 0 || r.Send.IdempotencyKey != "A" {
+			if !bytes.Equal(r.Send.Body, all) || len(r.Send.Headers) != 0 || len(r.List) != 1 || r.Send.IdempotencyKey != "A" {
 				t.Errorf("%s: body %q, headers %v, warnings %q", members, r.Send.Body, r.Send.Headers, r.List)
 			}
 		}

@@ -2,6 +2,7 @@ package sendreq
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"time"
 
@@ -51,8 +52,8 @@ func (r *Request) checkFlow() error {
 }
 
 // ReadLimits reads a change to a destination's limits, which have the rules of a flow's. Null removes
-// a limit.
-func (p *Parser) ReadLimits(body []byte) (engine.DestinationChange, jsondec.Warnings, error) {
+// a limit. The body may also have the shown members.
+func (p *Parser) ReadLimits(body []byte, shown []string) (engine.DestinationChange, jsondec.Warnings, error) {
 	r := p.Acquire(0, body)
 	defer r.Release()
 	r.known = limitPaths
@@ -70,7 +71,16 @@ func (p *Parser) ReadLimits(body []byte) (engine.DestinationChange, jsondec.Warn
 			*change.Quota, err = r.readQuota()
 		case "reset_quota":
 			change.ResetQuota, _, err = r.ReadBool("reset_quota")
+		case "paused":
+			var paused, given bool
+			if paused, given, err = r.ReadBool("paused"); given {
+				change.Paused = &paused
+			}
 		default:
+			if slices.Contains(shown, string(name)) {
+				_, err = r.Value()
+				return err
+			}
 			err = r.SkipUnknown("", name, r.known)
 		}
 		return err

@@ -1,13 +1,15 @@
 package sendreq
 
 import (
-	"bytes"
+	"slices"
 	"strconv"
 	"strings"
 
+	"github.com/go-json-experiment/json/jsontext"
 	"golang.org/x/net/http/httpguts"
 
 	"github.com/harepost/harepost/api/internal/jsondec"
+	"github.com/harepost/harepost/api/internal/payloadview"
 	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/internal/weburl"
@@ -30,7 +32,7 @@ func isStripped(name string) bool {
 		"transfer-encoding", "upgrade", "expect", "authorization", "cookie":
 		return true
 	}
-	return hasPrefix(lower, "proxy-") || hasPrefix(lower, "x-harepost-") || hasPrefix(lower, "webhook-")
+	return hasPrefix(lower, "proxy-") || hasPrefix(lower, "x-harepost-")
 }
 
 func hasPrefix(b []byte, prefix string) bool {
@@ -47,27 +49,40 @@ func isFormType(value string) bool {
 	return strings.EqualFold(kind, "application/x-www-form-urlencoded") || strings.EqualFold(kind, "multipart/form-data")
 }
 
-// looksLikeJSON reports whether a body begins and ends as an object or an array does. Parsing it would
-// cost every such send a second pass.
-func looksLikeJSON(body []byte) bool {
-	body = bytes.TrimSpace(body)
-	last := len(body) - 1
-	return last > 0 && (body[0] == '{' && body[last] == '}' || body[0] == '[' && body[last] == ']')
+// isJSON reports whether a body is a JSON object or array.
+func isJSON(body []byte) bool {
+	kind := jsontext.Value(body).Kind()
+	return (kind == '{' || kind == '[') && jsontext.Value(body).IsValid(jsontext.AllowDuplicateNames(true))
 }
 
-// finishContentType gives a JSON value its default Content-Type. Other JSON only gets a warning, because
-// programs may depend on what is sent. Express, for one, ignores such a body and still responds with 200.
-func (r *Request) finishContentType() {
-	switch {
-	case r.jsonBody && !r.hasContentType:
-		r.Send.Headers = append(r.Send.Headers, engine.Header{Name: "Content-Type", Value: "application/json"})
-	case !looksLikeJSON(r.Send.Body):
-	case !r.hasContentType:
-		r.Warn("body is JSON in a string, so it is sent without a Content-Type, and the receiver may ignore it: " +
-			"add the header Content-Type: application/json, or give body as an object")
-	case r.isForm:
-		r.Warn("body is sent as JSON, but its Content-Type is a form's: give body as a string such as a=1&b=2, or change the header")
+// finishHeaders completes the headers, which depend on the body and on the signature. JSON gets a Content-Type,
+// because Express, for one, ignores a body without it and still responds with 200.
+func (r *Request) finishHeaders() {
+	if r.Send.Sign {
+		r.dropSignatureHeaders()
 	}
+	switch body := r.Send.Body; {
+	case r.hasContentType && !r.isForm, len(body) == 0:
+	case r.hasContentType:
+		if isJSON(body) {
+			r.Warn("body is sent as JSON, but its Content-Type is a form's: give body as a string such as a=1&b=2, or change the header")
+		}
+	case r.jsonBody || isJSON(body):
+		r.Send.Headers = append(r.Send.Headers, engine.Header{Name: "Content-Type", Value: "application/json"})
+	default:
+		r.Warn("body is sent without a Content-Type, and the receiver may ignore it: add that header")
+	}
+}
+
+// dropSignatureHeaders removes the sender's headers whose place the server's signature takes.
+func (r *Request) dropSignatureHeaders() {
+	r.Send.Headers = slices.DeleteFunc(r.Send.Headers, func(h engine.Header) bool {
+		isTaken := weburl.IsSignatureHeader(h.Name)
+		if isTaken {
+			r.Warn("header " + problem.Quote([]byte(h.Name)) + " is not forwarded, because the server signs the request")
+		}
+		return isTaken
+	})
 }
 
 func (r *Request) readHeaders() error {
@@ -132,21 +147,16 @@ func (r *Request) addHeader(field, name, value string) error {
 		return problem.Refused(field, "more than "+strconv.Itoa(r.parser.Headers)+" of them, or more than "+
 			strconv.Itoa(r.parser.HeadersBytes)+" bytes together")
 	}
-	if isStripped(name) && !r.mayForward(name) {
+	if isStripped(name) && !(weburl.IsCredential(name) && r.trusted()) {
 		r.Warn("header " + problem.Quote([]byte(name)) + " is not forwarded")
 		return nil
+	}
+	if payloadview.IsMask(value) && !r.KeepsMasks {
+		return errMaskedHeader(field, name)
 	}
 	if isContentType(name) {
 		r.hasContentType, r.isForm = true, isFormType(value)
 	}
 	r.Send.Headers = append(r.Send.Headers, engine.Header{Name: name, Value: value})
 	return nil
-}
-
-// mayForward reports whether this send keeps a header that others lose. QStash's requests have no
-// Webhook- headers of the server.
-func (r *Request) mayForward(name string) bool {
-	const prefix = "Webhook-"
-	return weburl.IsCredential(name) && r.trusted() ||
-		r.Send.QStash.Enabled && len(name) >= len(prefix) && strings.EqualFold(name[:len(prefix)], prefix)
 }

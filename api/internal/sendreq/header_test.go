@@ -27,7 +27,7 @@ func TestSendHeaders(t *testing.T) {
 		"Webhook-Id", "webhook-signature", "WEBHOOK-TIMESTAMP",
 	} {
 		for _, spelled := range []string{name, strings.ToLower(name), strings.ToUpper(name)} {
-			r := mustDecode(t, with(fmt.Sprintf(`"headers":{%q:"x","X-Kept":"y"}`, spelled)))
+			r := mustDecode(t, with(fmt.Sprintf(`"sign":true,"headers":{%q:"x","X-Kept":"y"}`, spelled)))
 			if len(r.Send.Headers) != 1 || r.Send.Headers[0].Name != "X-Kept" {
 				t.Errorf("%s was not stripped: %+v", spelled, r.Send.Headers)
 			}
@@ -116,24 +116,29 @@ func TestReceipt(t *testing.T) {
 	f(`"headers":{"Host":"x"}`, false, `,"warnings":["header \"Host\" is not forwarded"]`)
 }
 
-func TestJSONThatTheReceiverMayIgnoreGetsAWarning(t *testing.T) {
-	const form = `"headers":{"content-type":"application/x-www-form-urlencoded; charset=utf-8"},`
-	for members, want := range map[string]string{
-		`"body":"{\"a\":1}\n"`:                                "Content-Type: application/json",
-		`"body":"[1]"`:                                        "Content-Type: application/json",
-		`"body":"e30=","body_encoding":"base64"`:              "Content-Type: application/json",
-		form + `"body":{"a":1}`:                               "a form's",
-		form + `"body":"{}"`:                                  "a form's",
-		form + `"body":"a=1"`:                                 "",
-		`"body":{"a":1}`:                                      "",
-		`"body":"[info] text"`:                                "",
-		`"body":"{}","headers":{"Content-Type":"text/plain"}`: "",
-	} {
-		if got := strings.Join(mustDecode(t, with(members)).Warnings.Texts(), "; "); !strings.Contains(got, want) || want == "" && got != "" {
-			t.Errorf("%s: the warnings are %q, want %q", members, got, want)
+func TestBodyGetsTheTypeOfJSONOrElseAWarning(t *testing.T) {
+	const form = `"headers":{"content-type":"application/x-www-form-urlencoded"},`
+	f := func(members, contentType, warning string) {
+		t.Helper()
+		r := mustDecode(t, with(members))
+		var types []string
+		for _, h := range r.Send.Headers {
+			types = append(types, h.Value)
+		}
+		got := strings.Join(r.Warnings.List, "|")
+		if strings.Join(types, "|") != contentType || !strings.Contains(got, warning) || warning == "" && got != "" {
+			t.Errorf("%s: the types are %q, and the warnings %q", members, types, got)
 		}
 	}
-	if headers := mustDecode(t, with(`"body":"{}"`)).Send.Headers; len(headers) > 0 {
-		t.Errorf("a string is sent with %v", headers)
+	for _, body := range []string{`{"a":1}`, `7`, `" {\"a\":1,\"a\":2}\n"`, `"[1]"`, `"e30=","body_encoding":"base64"`} {
+		f(`"body":`+body, "application/json", "")
 	}
+	for _, body := range []string{`"order=7&status=paid"`, `"[INFO] done [1]"`, `"{a}"`, `"{}\n{}"`, `"7"`, `"/w==","body_encoding":"base64"`} {
+		f(`"body":`+body, "", "without a Content-Type")
+	}
+	f(`"body":""`, "", "")
+	f(`"body":"{}","headers":{"Content-Type":"text/plain"}`, "text/plain", "")
+	f(form+`"body":"a=1"`, "application/x-www-form-urlencoded", "")
+	f(form+`"body":{"a":1}`, "application/x-www-form-urlencoded", "a form's")
+	f(form+`"body":"[1]"`, "application/x-www-form-urlencoded", "a form's")
 }

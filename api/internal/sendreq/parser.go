@@ -26,6 +26,8 @@ type Parser struct {
 	TrustedTargets targeturl.Rules // for trusted accounts
 	Engine         *engine.Engine  // looks up accounts; if nil, none is trusted or has a default policy
 
+	DeliveryMembers []string // what the API shows of a delivery; a send that is its copy may have them
+
 	recentKeys recentKeys
 }
 

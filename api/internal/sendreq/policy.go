@@ -49,7 +49,7 @@ func (p *Parser) ReadPolicy(body []byte, own *engine.Policy) (engine.Policy, jso
 	defer r.Release()
 	r.Send.Policy, r.onlyPolicy, r.known = PolicyOrDefault(own), true, policyNames
 	err := r.ReadBody(func(name []byte) error {
-		if string(name) == "source" { // a client writes back what it has read
+		if string(name) == "source" || string(name) == "warnings" { // a client writes back what it has read
 			_, err := r.Value()
 			return err
 		}

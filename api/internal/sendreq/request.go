@@ -25,7 +25,9 @@ type Request struct {
 	account engine.AccountID // the sender
 	sendFields
 
-	known     []string   // the paths of the body's fields, for the advice about an unknown one
+	known      []string // the paths of the body's fields, for the advice about an unknown one
+	KeepsMasks bool     // the caller replaces masks, or refuses them, with KeepMasked
+
 	respelled []spelling // the fields that were given in camel case
 }
 
@@ -55,10 +57,11 @@ type sendFields struct {
 
 	hasRate, hasParallelism bool
 
-	eachAttempt bool   // of a callback
-	scheduled   bool   // the send is a schedule's
-	prefix      string // of the fields' names, inside a callback
-	onlyPolicy  bool   // the body is a policy, not a send
+	eachAttempt bool          // of a callback
+	scheduled   bool          // the send is a schedule's
+	jobTimeout  time.Duration // its default timeout
+	prefix      string        // of the fields' names, inside a callback
+	onlyPolicy  bool          // the body is a policy, not a send
 
 	isCamelCase      bool // the current field, or its object, is spelled so
 	refusesPastDelay bool // a negative delay is a mistake, and not a due time that has just passed
@@ -70,7 +73,7 @@ func (r *Request) Release() {
 	headers, labels := r.Send.Headers, r.Send.Labels
 	clear(headers)
 	clear(labels)
-	r.sendFields, r.respelled = sendFields{}, nil
+	r.sendFields, r.respelled, r.KeepsMasks = sendFields{}, nil, false
 	r.Send.Headers, r.Send.Labels = headers[:0], labels[:0]
 	requestPool.Put(r)
 }
@@ -78,6 +81,21 @@ func (r *Request) Release() {
 // Decode reads the body and validates all of it. header is the value of the
 // HTTP header Idempotency-Key, nil when there was none.
 func (r *Request) Decode(header []byte, now time.Time) error {
+	body := r.Source()
+	err := r.decode(header, now)
+	if err == nil || r.scheduled {
+		return err
+	}
+	send, copyErr := r.parser.sendOfDelivery(body)
+	if send == nil {
+		return cmp.Or(copyErr, err)
+	}
+	r.sendFields = sendFields{}
+	r.Reset(send)
+	return r.decode(header, now)
+}
+
+func (r *Request) decode(header []byte, now time.Time) error {
 	r.setDefaults()
 	err := r.readFields("", sendSpellings, r.readField)
 	if err == nil {
@@ -90,6 +108,10 @@ func (r *Request) setDefaults() {
 	r.Send.Method = "POST"
 	r.Send.Policy = PolicyOrDefault(r.accountPolicy())
 	r.Send.Policy.Timeout = min(r.Send.Policy.Timeout, r.parser.TimeoutLimit()) // the limit may have been lowered
+	// A policy in which the account has set only other fields has a copy of the server's timeout.
+	if r.scheduled && r.Send.Policy.Timeout == defaultPolicy.Timeout {
+		r.Send.Policy.Timeout = min(r.jobTimeout, r.parser.JobTimeoutLimit())
+	}
 }
 
 func (r *Request) readField(name []byte) (err error) {
@@ -298,7 +320,10 @@ func (r *Request) finish(header []byte, now time.Time) error {
 	if err := r.finishBody(); err != nil {
 		return err
 	}
-	r.finishContentType()
+	if err := r.CheckBody(); err != nil {
+		return err
+	}
+	r.finishHeaders()
 	if err := r.setIdempotencyKey(header); err != nil {
 		return err
 	}
@@ -335,6 +360,9 @@ func (r *Request) SetTarget(field, raw string) (err error) {
 	}
 	if err == nil {
 		return nil
+	}
+	if errors.Is(err, errTwoCredentials) {
+		return problem.Refused(field, err.Error())
 	}
 	if reason := errors.Unwrap(err); reason != nil && field == "target" { // whose texts are released
 		return r.adviseTrust(raw, explained(problem.Refused(field, reason.Error()), err))

@@ -118,7 +118,7 @@ func TestSendWarnsOfFieldsWithoutEffect(t *testing.T) {
 	f(`"method":"GET","body":""`, "")
 	f(`"method":"GET","body":null`, "")
 	f(`"method":"GET"`, "")
-	f(`"method":"DELETE","body":"x"`, "")
+	f(`"method":"DELETE","body":{}`, "")
 	const key = "idempotency_key is empty and was ignored: repeating the request creates another delivery"
 	f(`"idempotency_key":""`, "", key)
 	f(`"idempotency_key":""`, "from-the-header")
@@ -161,7 +161,7 @@ func TestSendBody(t *testing.T) {
 	f(`""`, ``, "")
 	f(`"plain"`, `plain`, "")
 	f(`"a\"b\\c\/d\b\f\n\r\t\u00e9\ud83d\ude00"`, "a\"b\\c/d\b\f\n\r\té😀", "")
-	f(`"{\"a\":1}"`, `{"a":1}`, "")
+	f(`"{\"a\":1}"`, `{"a":1}`, json)
 	f(`"\u0000"`, "\x00", "")
 
 	own := mustDecode(t, with(`"headers":{"content-TYPE":"application/cloudevents+json"},"body":{}`)).Send

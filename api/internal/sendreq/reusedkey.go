@@ -1,11 +1,15 @@
 package sendreq
 
 import (
+	"context"
 	"hash/maphash"
 	"sync"
 	"time"
 
+	"github.com/valyala/fasthttp"
+
 	"github.com/harepost/harepost/api/internal/jsondec"
+	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/engine"
 )
 
@@ -65,4 +69,30 @@ func (p *Parser) WarnOfReusedKey(account engine.AccountID, s *engine.Send, recei
 	if found && previous.bodyHash != use.bodyHash && use.unixMilli-previous.unixMilli < recentKeyAge.Milliseconds() {
 		w.Warn("the same idempotency_key with another body made a second delivery: a repeat must have the same body, byte for byte")
 	}
+}
+
+// CheckOriginal returns a 409 if a send is the duplicate of a delivery that will not be delivered.
+func (p *Parser) CheckOriginal(account engine.AccountID, receipt engine.Receipt) error {
+	if !receipt.Duplicate {
+		return nil
+	}
+	d, err := p.Engine.Delivery(context.Background(), account, receipt.ID, engine.ReadOptions{})
+	if err != nil || !d.Status.Final() || d.Status == engine.StatusDelivered {
+		return nil // an error must not fail a send that is accepted
+	}
+	end := "has failed"
+	if d.Status == engine.StatusCanceled {
+		end = "was canceled"
+	}
+	return &problem.Problem{
+		Status:  fasthttp.StatusConflict,
+		Message: "nothing will be sent",
+		Detail:  "this is a duplicate of " + receipt.ID.String() + ", which " + end + "; send it with a new key, or replay that delivery",
+		Fields:  originalJSON{receipt.ID.String()},
+	}
+}
+
+// originalJSON has no queue_id, by which a program may recognize an accepted item of a batch.
+type originalJSON struct {
+	ID string `json:"duplicate_of" schema:"pattern: $DeliveryID"` // Id of the first delivery
 }

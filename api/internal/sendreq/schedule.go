@@ -1,9 +1,13 @@
 package sendreq
 
 import (
+	"crypto/sha256"
+	"encoding/base32"
 	"errors"
+	"fmt"
 	"regexp"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/harepost/harepost/api/internal/problem"
@@ -36,11 +40,34 @@ func ExplainCron(field string, err error) error {
 	return problem.RefusedValue(field, e.Value, e.Reason)
 }
 
-// DecodeScheduled is Decode for the send of a schedule. It returns the send's delay.
-func (r *Request) DecodeScheduled(now time.Time) (time.Duration, error) {
-	r.scheduled, r.refusesPastDelay = true, true
+// DecodeScheduled is Decode for the send of a schedule, whose default timeout is that of [JobTimeout]. It returns
+// the send's delay.
+func (r *Request) DecodeScheduled(now time.Time, jobTimeout time.Duration) (time.Duration, error) {
+	r.scheduled, r.refusesPastDelay, r.KeepsMasks, r.jobTimeout = true, true, true, jobTimeout
 	err := r.Decode(nil, now)
 	return r.delay, err
+}
+
+// JobTimeout returns the default timeout of a schedule: 15 minutes, or less if that would let runs overlap. With
+// the timeout of a send, a longer job would be started again while it is still running.
+func JobTimeout(expression, zone string, now time.Time) time.Duration {
+	const comparedRuns = 100
+	timeout := 15 * time.Minute
+	times, err := cron.Parse(expression, zone)
+	if err != nil {
+		return timeout // the engine refuses the schedule
+	}
+	runs := times.Upcoming(now, comparedRuns)
+	for i := 1; i < len(runs); i++ {
+		timeout = min(timeout, runs[i].Sub(runs[i-1]))
+	}
+	return timeout
+}
+
+// ScheduleIDOf returns the id of the schedule that a request with an idempotency key creates. So a repeat finds it.
+func ScheduleIDOf(key []byte, request ...[]byte) string {
+	sum := sha256.Sum256(fmt.Appendf(nil, "%q %q", unquoteKey(key), request))
+	return "scd_" + strings.ToLower(base32.StdEncoding.EncodeToString(sum[:])[:26])
 }
 
 // checkScheduled refuses the fields that the send of a schedule cannot have.

@@ -1,6 +1,7 @@
 package sendreq
 
 import (
+	"errors"
 	"net/netip"
 	"strings"
 
@@ -14,8 +15,10 @@ func (r *Request) trusted() bool {
 	return r.parser.Engine != nil && r.parser.Engine.Accounts().IsTrusted(r.account)
 }
 
+var errTwoCredentials = errors.New("it has a user name and password, and the send has the header Authorization; give one of them")
+
 // trustedTarget parses the target of a trusted account. A user name and password in the
-// URL become the header Authorization, unless the send has one.
+// URL become the header Authorization.
 func (r *Request) trustedTarget(raw string) (engine.Target, error) {
 	t, authorization, err := r.parser.TrustedTargets.ParseWithCredentials(raw)
 	if err != nil || authorization == "" {
@@ -23,8 +26,7 @@ func (r *Request) trustedTarget(raw string) (engine.Target, error) {
 	}
 	for _, h := range r.Send.Headers {
 		if strings.EqualFold(h.Name, "Authorization") {
-			r.Warn("the user name and password in target are not used: the send has the header Authorization")
-			return t, nil
+			return t, errTwoCredentials
 		}
 	}
 	r.Send.Headers = append(r.Send.Headers, engine.Header{Name: "Authorization", Value: authorization})

@@ -140,13 +140,12 @@ func (in *intake) accept(ctx context.Context, batch []item) (v verdict, err erro
 	return v, err
 }
 
-// warnOfSend checks the headers and the idempotency key of an accepted send. s is nil for a message.
+// warnOfSend checks the idempotency key of an accepted send. s is nil for a message.
 func (in *intake) warnOfSend(s *engine.Send, now time.Time, v *verdict) {
 	if s == nil {
 		return
 	}
 	w := jsondec.Warnings{Limit: 1}
-	in.sends.WarnOfFutileSend(in.call.Account, s, engine.Receipt{}, &w)
 	in.sends.WarnOfReusedKey(in.call.Account, s, engine.Receipt{CreatedAt: now}, &w)
 	if len(w.List) > 0 {
 		v.warning, v.warnedKey = w.List[0], s.IdempotencyKey

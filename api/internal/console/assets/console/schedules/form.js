@@ -95,28 +95,10 @@ function readSettings(values) {
   return { description, cron, timezone, skip_if_pending: "skip_if_pending" in values };
 }
 
-/**
- * Returns the timeout of a new schedule: the account's own, or else 15 minutes, or less if that would let runs overlap.
- * The API's default of 10 s would start a longer job again while it is still running.
- * @param {{cron: string, timezone: string}} times
- */
-async function jobTimeoutMs({ cron, timezone }) {
-  /** @type {{timeout_ms: number}} */
-  const policy = await api.get("/default-policy");
-  if (policy.timeout_ms !== 10_000) return policy.timeout_ms;
-  /** @type {{next_runs: {at: string}[]}} */
-  const preview = await api.get("/schedule-preview", { cron, timezone, count: 100 });
-  const runs = preview.next_runs.map(({ at }) => Date.parse(at));
-  return Math.min(15 * 60_000, ...runs.slice(1).map((at, i) => at - runs[i]));
-}
-
 /** @param {Values} values */
 async function create(values) {
-  const [id, settings] = [values.id.trim(), readSettings(values)];
-  /** @type {Record<string, any>} */
-  const send = readSend(values, values.body);
-  const delivery = { timeout_ms: await jobTimeoutMs(settings), ...send.delivery };
-  const request = { ...settings, send: { ...send, delivery } };
+  const id = values.id.trim();
+  const request = { ...readSettings(values), send: readSend(values, values.body) };
   if (!id) return api.post("/schedules", request);
   const route = path`/schedules/${id}`;
   const existing = await api.get(route).catch((error) => {
