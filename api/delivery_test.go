@@ -197,7 +197,7 @@ func TestList(t *testing.T) {
 	refuse("limit=0x10", "limit")
 	refuse("status=done", "status", "done", "dead_letter")
 	refuse("status=Queued", "status")
-	refuse("status=", "status", "queued")
+	refuse("status=", "status", "empty")
 	refuse("cursor=x", "cursor")
 	refuse("cursor=AAAAAAAAAAAAAAAAAAAAAAAAAAAA", "cursor")
 	refuse("since=yesterday", "since", "RFC 3339")
