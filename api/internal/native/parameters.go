@@ -26,8 +26,8 @@ func (h *Handlers) refuseUndocumented(r *web.Route) web.Handler {
 				return err
 			}
 		}
-		if takesNoBody && !bytes.Equal(c.HTTP.PostBody(), []byte("null")) {
-			if _, err := c.OptionalBody().Finish(); err != nil {
+		if takesNoBody {
+			if err := c.CheckNoBody(); err != nil {
 				return err
 			}
 		}
