@@ -318,10 +318,10 @@ func (o *qstashObserver) change() {
 // observeHeaders records the headers of a message that each route reads.
 func (o *qstashObserver) observeHeaders() {
 	invalid := strings.Repeat("?", 1100)
-	common := append(qstashHeaders(o.values["{url}"]), inAnHour, "Upstash-Not-Before: 1", "Upstash-Deduplication-Id: a", "Upstash-Content-Based-Deduplication: false",
+	common := append(qstashHeaders(o.values["{url}"]), inAnHour, "Upstash-Deduplication-Id: a", "Upstash-Content-Based-Deduplication: false",
 		"Upstash-Hide-Headers: true")
 	for route, own := range map[string][]string{
-		"POST /v2/publish/{url}": nil, "POST /v2/enqueue/{queue}/{url}": nil,
+		"POST /v2/publish/{url}": {"Upstash-Not-Before: 1"}, "POST /v2/enqueue/{queue}/{url}": {"Upstash-Not-Before: 1"},
 		"POST /v2/schedules/{url}": {"Upstash-Cron: " + rarely, "Upstash-Schedule-Id: bare", "Upstash-Queue-Name: queue"},
 	} {
 		valid := slices.Concat(common, own, []string{"Upstash-Deduplication-Id: " + route})

@@ -147,6 +147,18 @@ func TestStrangersDuplicatesAndTemporaryRefusalsRaiseNoCondition(t *testing.T) {
 	s.wantEngineMetrics(refusedSends("invalid", 0))
 }
 
+func TestKeyThatWouldSwallowAWebhookIsCountedAsARefusal(t *testing.T) {
+	t.Parallel()
+	s, key := startSvix(t, nil)
+	keyed := `{"target":"` + startReceiver(t, 200).url + `","delay_ms":3600000,"idempotency_key":"k"}`
+	s.do("POST", "/v1/deliveries/"+s.sendOK(key, keyed)+"/cancel", key, "").want(200)
+	s.do("POST", "/v1/send", key, keyed).want(409)
+	s.do("POST", "/v1/send/batch", key, "["+keyed+"]").refused(400, `"status":409`)
+	s.do("POST", "/api/v1/app/shop/msg", key, `{"eventType":"a","payload":{"n":1}}`, "Idempotency-Key: k").want(202)
+	s.do("POST", "/api/v1/app/shop/msg", key, `{"eventType":"a","payload":{"n":2}}`, "Idempotency-Key: k").want(409)
+	must.Equal(t, "the refusals", s.refusals(key), "notice 3")
+}
+
 func TestRefusalsAreAWarningOnlyWhileTheyLast(t *testing.T) {
 	t.Parallel()
 	clock, step := steppedClock()

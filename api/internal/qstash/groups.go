@@ -12,9 +12,12 @@ import (
 
 	"github.com/harepost/harepost/api/internal/fields"
 	"github.com/harepost/harepost/api/internal/jsonenc"
+	"github.com/harepost/harepost/api/internal/problem"
+	"github.com/harepost/harepost/api/internal/sendreq"
 	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/internal/weburl"
 )
 
 // maxGroupEndpoints bounds the sends that one message becomes.
@@ -99,10 +102,8 @@ func (a *API) addEndpoints(c *web.Call) error {
 			g.Name, g.CreatedAt = name, now
 		}
 		for _, ep := range added {
-			if i := slices.IndexFunc(g.Endpoints, names(ep)); i < 0 {
-				g.Endpoints = append(g.Endpoints, ep)
-			} else {
-				g.Endpoints[i].Target, g.Endpoints[i].Authorization = ep.Target, ep.Authorization
+			if err := putEndpoint(g, ep); err != nil {
+				return err
 			}
 		}
 		if len(g.Endpoints) > maxGroupEndpoints {
@@ -114,6 +115,21 @@ func (a *API) addEndpoints(c *web.Call) error {
 		return err
 	}
 	return jsonenc.Respond(c.HTTP, fasthttp.StatusOK, showGroup(&g))
+}
+
+// putEndpoint adds or replaces an endpoint. A masked user name and password stand for the stored ones, if
+// the URL is the same.
+func putEndpoint(g *engine.URLGroup, ep engine.GroupEndpoint) error {
+	i := slices.IndexFunc(g.Endpoints, names(ep))
+	switch isMasked := ep.Authorization == weburl.Masked; {
+	case isMasked && (i < 0 || g.Endpoints[i].Target.URL != ep.Target.URL):
+		return problem.RefusedValue("url of an endpoint", ep.Target.URL, sendreq.ErrMaskedUser.Error())
+	case i < 0:
+		g.Endpoints = append(g.Endpoints, ep)
+	case !isMasked:
+		g.Endpoints[i].Target, g.Endpoints[i].Authorization = ep.Target, ep.Authorization
+	}
+	return nil
 }
 
 // maxCheckTime bounds the wait for the endpoints' addresses. Each attempt checks them again.
@@ -192,6 +208,7 @@ func (a *API) checkEndpoint(c *web.Call, field string, ep *engine.GroupEndpoint)
 		}
 	}
 	d := a.newDraft(c, nil)
+	d.KeepsMasks = true // for putEndpoint
 	defer d.Release()
 	if err := d.SetTarget(field+".url", ep.Target.URL); err != nil {
 		return err

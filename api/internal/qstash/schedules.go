@@ -1,8 +1,11 @@
 package qstash
 
 import (
+	"bytes"
 	"cmp"
+	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/valyala/fasthttp"
 
@@ -25,7 +28,7 @@ func (a *API) createSchedule(c *web.Call) error {
 	key := cmp.Or(string(header.Peek("Upstash-Deduplication-Id")), string(header.Peek(web.HeaderIdempotencyKey)))
 	mayRepeat := id == "" && key != ""
 	if mayRepeat {
-		id = sendreq.ScheduleIDOf([]byte(key), c.HTTP.RequestURI(), []byte(times), c.HTTP.PostBody())
+		id = sendreq.ScheduleIDOf([]byte(key), c.HTTP.RequestURI(), optionsOf(header), c.HTTP.PostBody())
 	}
 	id = cmp.Or(id, a.Engine.Schedules().NewID())
 	if err := sendreq.CheckScheduleID("Upstash-Schedule-Id", id); err != nil {
@@ -36,6 +39,12 @@ func (a *API) createSchedule(c *web.Call) error {
 	defer d.Release()
 	if err := d.readRequest(); err != nil {
 		return err
+	}
+	switch {
+	case !d.notBefore.IsZero():
+		return problem.Refused("Upstash-Not-Before", "a schedule has none; Upstash-Delay delays each run")
+	case d.Send.DeduplicateContent:
+		return problem.Refused("Upstash-Content-Based-Deduplication", "the runs of a schedule are never deduplicated; Upstash-Schedule-Id prevents a second schedule")
 	}
 	d.Send.Queue = queue
 	if queue != "" {
@@ -71,6 +80,18 @@ func (a *API) createSchedule(c *web.Call) error {
 	return jsonenc.Respond(c.HTTP, fasthttp.StatusOK, struct {
 		ID string `json:"scheduleId"`
 	}{id})
+}
+
+// optionsOf returns the Upstash- headers of a request, as a text that does not depend on their order.
+func optionsOf(header *fasthttp.RequestHeader) []byte {
+	var lines []string
+	for name, value := range header.All() {
+		if option, ours := bytes.CutPrefix(name, []byte("Upstash-")); ours && !isPassive(option) {
+			lines = append(lines, string(option)+": "+string(value))
+		}
+	}
+	slices.Sort(lines)
+	return []byte(strings.Join(lines, "\n"))
 }
 
 // getSchedule handles GET /v2/schedules/{id}.

@@ -10,7 +10,6 @@ import (
 	"github.com/harepost/harepost/api/internal/jsondec"
 	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/engine"
-	"github.com/harepost/harepost/internal/weburl"
 )
 
 const changeFields = "target, replace_prefix, headers, delivery, delay_ms, not_before, keep_retries, expires_at and replay"
@@ -172,8 +171,8 @@ func (r *changeRequest) setNewTarget() (err error) {
 
 // parseNewTarget is SetTarget for a URL that the caller may have copied from a delivery.
 func (r *changeRequest) parseNewTarget(field, raw string) (engine.Target, error) {
-	if _, rest, _ := strings.Cut(raw, "://"); strings.HasPrefix(rest, weburl.Masked+"@") {
-		return engine.Target{}, problem.Refused(field, "it has the mask "+weburl.Masked+"@; remove that, or give the real user name and password")
+	if hasMaskedUser(raw) {
+		return engine.Target{}, problem.Refused(field, ErrMaskedUser.Error())
 	}
 	err := r.SetTarget(field, raw)
 	return r.Send.Target, err

@@ -3,12 +3,14 @@ package sendreq
 import (
 	"bytes"
 	"cmp"
+	"errors"
 	"slices"
 	"strings"
 
 	"github.com/harepost/harepost/api/internal/payloadview"
 	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/internal/weburl"
 )
 
 // A mask is what the API shows in place of a header's value or of a redacted body.
@@ -18,6 +20,14 @@ func errMaskedHeader(field, name string) error {
 }
 
 var errMaskedBody = problem.Refused("body", "it is the mask that the API shows in place of a redacted body; give the real body")
+
+// ErrMaskedUser is the reason for refusing a URL that has a mask in place of its user name and password.
+var ErrMaskedUser = errors.New("it has the mask " + weburl.Masked + "@; remove that, or give the real user name and password")
+
+func hasMaskedUser(url string) bool {
+	_, rest, _ := strings.Cut(url, "://")
+	return strings.HasPrefix(rest, weburl.Masked+"@")
+}
 
 // CheckBody refuses a body that is a mask.
 func (r *Request) CheckBody() error {

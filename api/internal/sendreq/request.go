@@ -361,7 +361,7 @@ func (r *Request) SetTarget(field, raw string) (err error) {
 	if err == nil {
 		return nil
 	}
-	if errors.Is(err, errTwoCredentials) {
+	if errors.Is(err, errTwoCredentials) || errors.Is(err, ErrMaskedUser) {
 		return problem.Refused(field, err.Error())
 	}
 	if reason := errors.Unwrap(err); reason != nil && field == "target" { // whose texts are released

@@ -3,10 +3,12 @@ package sendreq
 import (
 	"errors"
 	"net/netip"
+	"slices"
 	"strings"
 
 	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/internal/weburl"
 )
 
 // trusted reports whether the sender may use private targets and send credentials; see
@@ -24,10 +26,16 @@ func (r *Request) trustedTarget(raw string) (engine.Target, error) {
 	if err != nil || authorization == "" {
 		return t, err
 	}
-	for _, h := range r.Send.Headers {
-		if strings.EqualFold(h.Name, "Authorization") {
-			return t, errTwoCredentials
-		}
+	hasHeader := slices.ContainsFunc(r.Send.Headers, func(h engine.Header) bool { return strings.EqualFold(h.Name, "Authorization") })
+	switch isMask := hasMaskedUser(raw); {
+	case hasHeader && isMask: // as the API shows a send with a user name and password
+		return t, nil
+	case hasHeader:
+		return t, errTwoCredentials
+	case isMask && !r.KeepsMasks:
+		return t, ErrMaskedUser
+	case isMask:
+		authorization = weburl.Masked
 	}
 	r.Send.Headers = append(r.Send.Headers, engine.Header{Name: "Authorization", Value: authorization})
 	return t, nil
