@@ -69,8 +69,13 @@ func (h *Handlers) sendBatch(c *web.Call) error {
 	c.NoteRefusedSends(results, false)
 	status, b := fasthttp.StatusAccepted, append(make([]byte, 0, 16+web.BatchResultBytes*len(items)), '{')
 	if h.refusesAll(results) {
-		status, b = fasthttp.StatusBadRequest, append(b, `"error":"no send of the batch was accepted","detail":`...)
-		b = append(jsonenc.AppendString(b, "results has the reason for each; the first is: "+h.Problem(results[0].Err).Message), ',')
+		p := &problem.Problem{
+			Status:  fasthttp.StatusBadRequest,
+			Message: "no send of the batch was accepted",
+			Detail:  "results has the reason for each; the first is: " + h.Problem(results[0].Err).Message,
+		}
+		status, b = p.Status, jsonenc.Append(b[:0], p)
+		b[len(b)-1] = ',' // the results follow in the same object
 	}
 	b = append(b, `"results":[`...)
 	for i := range items {

@@ -61,7 +61,6 @@ var responses = []struct {
 	{engine.ErrSuspended, 403, "account is suspended", "ask the server's operator to lift the suspension"},
 	{fanout.ErrOversize, 400, "", "shorten or remove some of the fields"},
 	{engine.ErrTooMany, 400, "", "delete one first, or wait until one has finished or expired"},
-	{engine.ErrBatchRefused, 400, "", ""},
 	{engine.ErrOverloaded, 503, "overloaded", "nothing was accepted; retry the same request later"},
 	{engine.ErrTooLarge, 413, "send too large", "this server's disk or data limit is too small for a send of this size; nothing was accepted"},
 	{engine.ErrStorageFull, 507, "storage limit reached", "nothing was accepted; deliveries continue, so retry when they have freed space"},
