@@ -2,6 +2,7 @@ package scheduler
 
 import (
 	"runtime"
+	"slices"
 	"testing"
 	"time"
 )
@@ -270,5 +271,31 @@ func TestProbesOfManyDeadHostsAreBounded(t *testing.T) {
 	w.run(120)
 	if probes := (starts() - before) / 120; probes > maxProbes*11/10 || probes < maxProbes/4 {
 		t.Errorf("%d probes a second to %d dead hosts, want %d at most", probes, hosts, maxProbes)
+	}
+}
+
+func TestIdleURLIsSlowOnlyWhileItsHostIsUnreachable(t *testing.T) {
+	const idleURL, otherURL = 1, 2
+	u := newOrdinaryURL(t, 1, outage(seconds(1), seconds(5), unreachable, steady(workTime)))
+	u.attempts = 0
+	isSlow := func() bool {
+		views := u.s.URLs(home, u.clock())
+		return views[slices.IndexFunc(views, func(v URLView) bool { return v.URL == idleURL })].Slow
+	}
+	u.sendTo(idleURL, Fresh, 0)
+	u.run(1)
+	for range slowStreak {
+		u.sendTo(otherURL, Fresh, 0)
+	}
+	u.run(1)
+	if !isSlow() {
+		t.Error("the idle URL is not slow while its host is unreachable")
+	}
+	u.drain()
+	if isSlow() {
+		t.Error("the idle URL is still slow after its host has recovered")
+	}
+	if err := invariants(u.s); err != nil {
+		t.Error(err)
 	}
 }
