@@ -451,6 +451,9 @@ func emptiness(s *Scheduler) error {
 	if n := int(s.tails.last) - len(s.tails.free); n != 0 {
 		return fmt.Errorf("drained, but %d tails are not freed", n)
 	}
+	if n := int(s.queues.last) - len(s.queues.free); n != 0 {
+		return fmt.Errorf("drained, but %d host queues are not freed", n)
+	}
 	if n := int(s.lanes.last) - len(s.lanes.free); n != 0 {
 		return fmt.Errorf("drained, but %d lanes are not freed", n)
 	}

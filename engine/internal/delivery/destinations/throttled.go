@@ -80,6 +80,8 @@ func throttlingReason(lane, url *scheduler.LaneView) string {
 		return "it has refused attempts at a higher rate"
 	case url.Reason == scheduler.Concurrency && hasWindow:
 		return "it handles no more with over " + phrase.Plural(url.Limit, "concurrent attempt", "concurrent attempts")
+	case url.Reason == scheduler.Concurrency && lane.HasQueue:
+		return "more concurrent attempts would time out there"
 	}
 	return ""
 }

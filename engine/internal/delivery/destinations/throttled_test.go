@@ -27,6 +27,8 @@ func TestThrottlingIsANoticeAfterAMinute(t *testing.T) {
 		"a limit":         {traffic{verdict: aboveTwo}, `to [\d.]+ attempts a second, because it (has refused|handles no more)`},
 		"a shared limit":  {traffic{verdict: aboveTwo, urls: 20}, `to ([5-9]|1\d)\.\d attempts a second, because it has refused`},
 		"503":             {traffic{verdict: always(scheduler.Overloaded)}, `to \d+ attempts a minute, because failures have opened its circuit breaker`},
+		"hangs with ids":  {traffic{verdict: always(scheduler.Overloaded), urls: 1e6, perSecond: 20, latency: 10 * time.Second}, `because more concurrent attempts would time out`},
+		"slow with ids":   {traffic{urls: 1e6, perSecond: 20, latency: 10 * time.Second}, ""},
 		"default limit":   {traffic{}, ""},
 		"parallelism":     {traffic{limits: scheduler.LaneLimits{Parallelism: 2}}, ""},
 		"configured rate": {traffic{limits: scheduler.LaneLimits{Rate: 2}}, ""},
