@@ -228,6 +228,7 @@ func TestEveryDocumentedResponse(t *testing.T) {
 	r.successes()
 	r.general("/v1", slices.Sorted(maps.Keys(c.Operations())))
 	r.particular()
+	r.duringUpgrade()
 	r.sessions()
 	finishRefusedJobs()
 	r.end()

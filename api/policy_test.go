@@ -3,6 +3,7 @@ package api
 import (
 	"encoding/json"
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -92,4 +93,34 @@ func TestOnlyTheOperatorRaisesTheLongestTimeout(t *testing.T) {
 			}
 		}
 	}
+}
+
+func TestSendGets25AttemptsUnlessNewerWorkWaitsOrReplacesIt(t *testing.T) {
+	t.Parallel()
+	s, key := startDev(t)
+	const target = `"target":"http://localhost:19999/"`
+	attempts := func() string {
+		t.Helper()
+		var got []any
+		for _, more := range []string{"", `,"ordering_key":"a"`, `,"ordering_key":"a","on_failure":"skip"`, `,"queue":"a"`, `,"queue":"a","delivery":{"max_attempts":25}`} {
+			id := s.sendOK(key, `{`+target+`,"delay_ms":3600000`+more+`}`)
+			got = append(got, s.do("GET", "/v1/deliveries/"+id, key, "").want(200)["max_attempts"])
+		}
+		send := sendIn(s.do("POST", "/v1/schedules", key, `{"cron":"@yearly","send":{`+target+`,"callback":{`+target+`}}}`).want(201))
+		for _, request := range []any{send, send["callback"]} {
+			got = append(got, request.(map[string]any)["delivery"].(map[string]any)["max_attempts"])
+		}
+		return fmt.Sprint(got)
+	}
+	const defaults = "[25 25 5 5 25 5 25]"
+	must.Equal(t, "without a policy", attempts(), defaults)
+	shown := s.do("PATCH", "/v1/default-policy", key, `{"timeout_ms":2000}`)
+	shown.wantParts(200, `"source":"account","attempts_source":"server","max_attempts":25`)
+	must.Equal(t, "with a policy that names no number", attempts(), defaults)
+	s.do("PATCH", "/v1/default-policy", key, strings.Replace(shown.body, `:25,`, `:7,`, 1)).wantParts(200, `"attempts_source":"account"`)
+	must.Equal(t, "with a number", attempts(), "[7 7 7 7 25 7 7]")
+	s.do("PATCH", "/v1/default-policy", key, `{"max_attempts":25}`).want(200)
+	must.Equal(t, "with the default as its number", attempts(), "[25 25 25 25 25 25 25]")
+	s.do("PATCH", "/v1/default-policy", key, shown.body).want(200)
+	must.Equal(t, "after the policy was written back", attempts(), defaults)
 }

@@ -63,11 +63,11 @@ func TestScheduleThatCannotBeWrittenBackIsRefused(t *testing.T) {
 	s.do("PUT", path, key, `{"cron":"@yearly","send":{"target":"`+url+`","headers":{"X-Token":"s3cret"},"body":{"a":1}}}`).want(201)
 	before := s.do("GET", path+"?include=payload", key, "").body
 	for words, edit := range map[string]func(map[string]any){
-		"timezone":    func(v map[string]any) { v["time_zone"] = "Europe/Berlin" },
-		"send.target": func(v map[string]any) { v["target"] = other },
-		"send.method": func(v map[string]any) { v["method"] = "PUT" },
-		"X-Token":     func(v map[string]any) { sendIn(v)["target"] = other },
-		"send.body":   func(v map[string]any) { v["id"] = "of-another-server" },
+		"timezone":        func(v map[string]any) { v["time_zone"] = "Europe/Berlin" },
+		"send.target":     func(v map[string]any) { v["target"] = other },
+		"send.method":     func(v map[string]any) { v["method"] = "PUT" },
+		"X-Token":         func(v map[string]any) { sendIn(v)["target"] = other },
+		"include=payload": func(v map[string]any) { v["id"] = "of-another-server" },
 	} {
 		s.do("PUT", path, key, s.edited(path, key, edit)).refused(400, words)
 	}

@@ -85,7 +85,8 @@ type Account struct {
 	// a verified domain, and with credentials.
 	Trusted bool
 
-	// DefaultPolicy is the policy that the API gives the account's sends, or nil for the server's. It
+	// DefaultPolicy is the policy that the API gives the account's sends, or nil for the server's. Its
+	// MaxAttempts may be 0, which leaves the number to [delivery.DefaultAttemptsOf]. It
 	// is shared and must not be modified.
 	DefaultPolicy *delivery.Policy
 

@@ -42,6 +42,21 @@ type Policy struct {
 	RetryOn           ClientErrors // statuses to retry instead of rejecting the delivery
 }
 
+// The numbers of attempts of a send that names none, and whose account's policy names none either.
+const (
+	DefaultAttempts = 25
+	// BriefAttempts is for a send behind which newer work waits, or which newer work replaces.
+	BriefAttempts = 5
+)
+
+// DefaultAttemptsOf returns the default that applies to a send.
+func DefaultAttemptsOf(queue string, skipsFailed, isScheduled bool) int {
+	if queue != "" || skipsFailed || isScheduled {
+		return BriefAttempts
+	}
+	return DefaultAttempts
+}
+
 // A Header is one header field, as the caller wrote it.
 type Header struct{ Name, Value string }
 

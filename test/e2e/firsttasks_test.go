@@ -82,7 +82,7 @@ func TestFirstTasksNameTheirRemedies(t *testing.T) {
 	run("schedules create @daily "+own+"/report --id nightly", "15m0s")
 	run("schedules run nightly --wait", "delivered")
 	run("schedules set nightly --attempt-timeout 10m", "10m0s")
-	org.Root().Put("/v1/schedules/often", `{"cron":"* * * * *","paused":true,"send":{"target":%q}}`, own).Is(201).Mentions(`"timeout_ms":10000`)
+	org.Root().Put("/v1/schedules/often", `{"cron":"* * * * *","paused":true,"send":{"target":%q}}`, own).Is(201).Mentions(`"timeout_ms":60000`)
 	r := runProcess(t, env, "schedules", "create", "*/5 * * * *", own, "--paused")
 	must.Equal(t, "a timeout of one interval in "+r.Stdout, strings.Contains(r.Stdout, " 5m0s"), true)
 	run("status --strict", "The backups in "+dir)

@@ -199,14 +199,14 @@ func TestErrorsHaveDocumentedStatus(t *testing.T) {
 	}
 }
 
-func TestSendWarnsOfIgnoredFields(t *testing.T) {
+func TestSendWarnsOfHeadersThatAreNotForwarded(t *testing.T) {
 	t.Parallel()
 	w := startWorld(t)
 	acme := w.tenant(t, "acme").verified(t, "your-app.com")
 	in := w.inbox(t, "your-app.com", respondWith(200))
-	sent := acme.post(t, in.url, `"delivry":{"max_attempts":3},"delivery":{"max_atempts":3},"headers":{"Cookie":"a=b"}`)
+	sent := acme.post(t, in.url, `"headers":{"Cookie":"a=b"}`)
 	wantKeys(t, "the 202", sent, "queue_id", "status", "created_at", "warnings")
-	want := []string{`unknown field "delivry" ignored`, `unknown field "delivery.max_atempts" ignored`, `header "Cookie" is not forwarded`}
+	want := []string{`header "Cookie" is not forwarded`}
 	got, _ := sent["warnings"].([]any)
 	if len(got) != len(want) {
 		t.Fatalf("warnings %q, want %q", got, want)

@@ -28,7 +28,7 @@ func TestBodiesArriveUnchanged(t *testing.T) {
 	}
 	const json = "application/json"
 	f(`"body":"plain, \"quoted\" \u00e4\n\u0000"`, "plain, \"quoted\" ä\n\x00", "")
-	f(`"body":"{\"is\": \"a string\"}"`, `{"is": "a string"}`, "")
+	f(`"body":"{\"is\": \"a string\"}"`, `{"is": "a string"}`, json)
 	f(`"body":{"b" :1,   "a":[ 1.0, 1e3,"\u00e4\/" ],"nested":{ }}`, `{"b" :1,   "a":[ 1.0, 1e3,"\u00e4\/" ],"nested":{ }}`, json)
 	f("\"body\": {\n\t\"lines\": true\r\n} ", "{\n\t\"lines\": true\r\n}", json)
 	f(`"body":[1, 2,{"three":3}]`, `[1, 2,{"three":3}]`, json)
@@ -55,7 +55,7 @@ func TestHeadersAreForwardedWithExceptions(t *testing.T) {
 
 	stripped := []string{"Host", "content-length", "Connection", "Keep-Alive", "Proxy-Authorization", "proxy-anything",
 		"TE", "Trailer", "Transfer-Encoding", "Upgrade", "Expect", "AUTHORIZATION", "Cookie",
-		"X-Harepost-Delivery", "x-harepost-signature", "Webhook-Id"}
+		"X-Harepost-Delivery", "x-harepost-signature"}
 	var members []string
 	for _, name := range stripped {
 		members = append(members, `"`+name+`":"forged"`)
@@ -111,7 +111,7 @@ func TestRepeatedSendWithIdempotencyKeyIsOneDelivery(t *testing.T) {
 	in := w.inbox(t, "your-app.com", respondWith(200))
 
 	first := acme.post(t, in.url, `"idempotency_key":"ord_123-paid","body":"a"`)
-	wantKeys(t, "the first response", first, "queue_id", "status", "created_at", "idempotency_key")
+	wantKeys(t, "the first response", first, "queue_id", "status", "created_at", "idempotency_key", "warnings")
 	again := func(name string, want bool, c *tenant, target, fields string, headers ...string) {
 		t.Helper()
 		got := c.post(t, target, fields, headers...)

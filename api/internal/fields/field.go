@@ -1,9 +1,7 @@
 package fields
 
 import (
-	"fmt"
 	"math"
-	"slices"
 	"strconv"
 
 	"github.com/harepost/harepost/api/internal/jsondec"
@@ -67,28 +65,6 @@ func (f Field) NotNull() Field {
 		f.Fail("must not be null")
 	}
 	return f
-}
-
-// Ignore is for a field that asks for a change that cannot be made. rule is as for Fail. Releases have
-// applied the rest of such a request, so Ignore returns a warning. If there is no rest, a success would
-// mislead, and it records an error instead.
-func (f Field) Ignore(rule string) (warning string) {
-	if len(f.parent.members) == 1 {
-		f.Fail(rule)
-		return ""
-	}
-	return f.name + " is ignored, because it " + rule
-}
-
-// Fixed calls Ignore if the field has another text than current, which cannot change, or an alias of it.
-// An empty string counts as absent, because statically typed clients send "" for a field that they have
-// not set.
-func (f Field) Fixed(current string, aliases ...string) (warning string) {
-	text := f.TextIfAny()
-	if text == "" || text == current || slices.Contains(aliases, text) {
-		return ""
-	}
-	return f.Ignore(fmt.Sprintf("cannot be changed from %+.100q to %+.100q: leave it out", current, text))
 }
 
 // is reports whether the value starts with first, and records an error if it has another type.

@@ -66,10 +66,8 @@ func showScheduledCallback(c *engine.Callback) *scheduledCallbackJSON {
 	if c == nil {
 		return nil
 	}
-	v := &scheduledCallbackJSON{
+	return &scheduledCallbackJSON{
 		Target: c.Target.URL, Method: c.Method, Policy: showPolicy(&c.Policy), RetryDelay: c.RetryDelay,
 		Delay: c.Delay.Milliseconds(), EachAttempt: c.EachAttempt,
 	}
-	v.Policy.Source = ""
-	return v
 }

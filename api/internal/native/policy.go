@@ -8,6 +8,7 @@ import (
 	"github.com/harepost/harepost/api/internal/sendreq"
 	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/engine/delivery"
 )
 
 // getDefaultPolicy handles GET /v1/default-policy.
@@ -16,7 +17,7 @@ func (h *Handlers) getDefaultPolicy(c *web.Call) error {
 	if err != nil {
 		return err
 	}
-	return jsonenc.RespondLine(c.HTTP, fasthttp.StatusOK, showPolicy(a.DefaultPolicy))
+	return jsonenc.RespondLine(c.HTTP, fasthttp.StatusOK, showDefaultPolicy(a.DefaultPolicy))
 }
 
 // changeDefaultPolicy handles PATCH /v1/default-policy. Its body is like a send's delivery object,
@@ -33,7 +34,7 @@ func (h *Handlers) changeDefaultPolicy(c *web.Call) error {
 	if err != nil {
 		return err
 	}
-	return jsonenc.RespondLine(c.HTTP, fasthttp.StatusOK, showPolicy(&changed), &warnings)
+	return jsonenc.RespondLine(c.HTTP, fasthttp.StatusOK, showDefaultPolicy(&changed), &warnings)
 }
 
 // deleteDefaultPolicy handles DELETE /v1/default-policy, and returns 204 even if there is none.
@@ -41,10 +42,12 @@ func (h *Handlers) deleteDefaultPolicy(c *web.Call) error {
 	return c.NoContent(h.Engine.Accounts().ChangeDefaultPolicy(c.Context, c.Account, func(*engine.Policy) (*engine.Policy, error) { return nil, nil }))
 }
 
-// policyJSON is a policy. In a schedule it has no source.
+// policyJSON is a policy. In a schedule it has no sources.
 type policyJSON struct {
 	// server, unless the account has its own
 	Source string `json:"source,omitzero" schema:"enum: [account, server], optional: false"`
+	// server, unless the account's policy names max_attempts. A send in a queue or with on_failure skip, and a schedule, then get 5.
+	AttemptsSource string `json:"attempts_source,omitzero" schema:"enum: [account, server], optional: true"`
 	// Maximum number of attempts
 	MaxAttempts int `json:"max_attempts" schema:"minimum: 1, maximum: 25"`
 	// How the delay grows
@@ -63,16 +66,24 @@ type policyJSON struct {
 	RetryOn []int `json:"retry_on" schema:"items: {minimum: 400, maximum: 499}, maxItems: 98"`
 }
 
-// showPolicy returns the policy that an account's sends start from. own may be nil.
-func showPolicy(own *engine.Policy) policyJSON {
-	p := sendreq.PolicyOrDefault(own)
+// showDefaultPolicy returns the policy that an account's sends start from. own may be nil.
+func showDefaultPolicy(own *engine.Policy) policyJSON {
+	v := showPolicy(new(sendreq.PolicyOrDefault(own)))
+	v.Source, v.AttemptsSource = "account", "account"
+	if own == nil {
+		v.Source = "server"
+	}
+	if v.MaxAttempts == 0 {
+		v.AttemptsSource, v.MaxAttempts = "server", delivery.DefaultAttempts
+	}
+	return v
+}
+
+func showPolicy(p *engine.Policy) policyJSON {
 	v := policyJSON{
-		Source: "server", MaxAttempts: p.MaxAttempts, Backoff: "exponential", Jitter: "full",
+		MaxAttempts: p.MaxAttempts, Backoff: "exponential", Jitter: "full",
 		BaseDelay: p.BaseDelay.Milliseconds(), MaxDelay: p.MaxDelay.Milliseconds(), Timeout: p.Timeout.Milliseconds(),
 		RespectRetryAfter: p.RespectRetryAfter, RetryOn: p.RetryOn.Append(nil),
-	}
-	if own != nil {
-		v.Source = "account"
 	}
 	if p.Backoff == engine.BackoffFixed {
 		v.Backoff = "fixed"

@@ -42,7 +42,7 @@ func (h *Handlers) sendRoutes() []web.Route {
 		{Method: "PATCH", Path: "/v1/default-policy", Access: Account, Scope: web.Full, Handle: h.changeDefaultPolicy, Doc: web.Doc{
 			ID: "changeDefaultPolicy", Tag: "Deliveries", Summary: "Change the default policy",
 			Description: "Omitted and null fields keep their values. Deliveries keep the policy with which they were accepted.",
-			In:          "Policy", Out: web.Out(200, "DefaultPolicy", "The changed policy"),
+			In:          "Policy", Out: web.Out(200, "DefaultPolicy", "The changed policy"), Responses: []string{"UpgradeNodes"},
 		}},
 		{Method: "DELETE", Path: "/v1/default-policy", Access: Account, Scope: web.Full, Handle: h.deleteDefaultPolicy, Doc: web.Doc{
 			ID: "deleteDefaultPolicy", Tag: "Deliveries", Summary: "Delete the default policy",

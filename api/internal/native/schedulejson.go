@@ -168,7 +168,6 @@ func showScheduledSend(to *web.Caller, t *engine.ScheduledSend, withPayload bool
 		Delay: t.Delay.Milliseconds(), FlowKey: t.Flow.Key, Rate: t.Flow.Rate, Parallelism: t.Flow.Parallelism,
 		Quota: showQuota(t.Flow.Quota), Params: t.Params,
 	}
-	send.Policy.Source = ""
 	send.Callback, send.FailureCallback = showScheduledCallback(t.Callback), showScheduledCallback(t.FailureCallback)
 	d := engine.Delivery{OrderingKey: t.OrderingKey, SkipFailed: t.SkipFailed, Headers: t.Headers, Body: t.Body, Params: t.Params}
 	if o := showOrdering(&d); o != nil {

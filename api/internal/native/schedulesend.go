@@ -88,7 +88,7 @@ func (q *scheduleRequest) completeSend(by *web.Caller) ([]byte, error) {
 		}
 		return q.send, nil
 	case lacksBody && (q.bodyBytes > 0 && q.bodyBytes != len(q.source.Send.Body) || by.NoPayloads && !bytes.Equal(send["target"], stored["target"])):
-		return nil, problem.Missing("send.body", "given: read the schedule with include=payload")
+		return nil, problem.Missing("body", "given: read the schedule with include=payload")
 	case lacksBody:
 		send["body"] = stored["body"]
 		keepOmitted(send, stored, "body_encoding")

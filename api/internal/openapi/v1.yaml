@@ -440,6 +440,10 @@ components:
       x-status: 409
       description: Only restricted keys would remain.
       content: {application/json: {schema: {$ref: Error}, example: {error: this is the account's last unrestricted key}}}
+    UpgradeNodes:
+      x-status: 409
+      description: A node in the cluster runs a release without this feature. Upgrade the node named in `detail`.
+      content: {application/json: {schema: {$ref: Error}, example: {error: not possible before all nodes of the cluster are upgraded, detail: 'a policy without max_attempts: node n2 runs a release that cannot read this: upgrade it first'}}}
     QueueNotEmpty:
       x-status: 409
       description: The queue has pending deliveries.
@@ -514,7 +518,7 @@ components:
       type: object
       description: How a delivery is retried. All fields are optional. The defaults are the server's, which the account's default policy replaces.
       properties:
-        max_attempts: {type: integer, description: 'Maximum number of attempts, 1 to 25; other values are clamped. Default: 5.'}
+        max_attempts: {type: integer, description: 'Maximum number of attempts, 1 to 25; other values are clamped. Default: 25, but 5 in a queue, with on_failure skip, and for a schedule.'}
         backoff: {type: string, enum: [exponential, fixed], description: 'Whether the delay doubles with each attempt. Default: exponential.'}
         base_delay_ms: {type: integer, description: 'The first retry delay, 100 to 60000; other values are clamped. Default: 1000.'}
         max_delay_ms: {type: integer, description: 'The longest retry delay, 1000 to 43200000 (12 h); other values are clamped. Default: 3600000.'}

@@ -65,7 +65,9 @@ func (p *Problem) WithFlawOf(token []byte) *Problem {
 	if flaw == "" {
 		return p
 	}
-	return &Problem{Status: p.Status, Message: p.Message, Detail: flaw, Cause: p}
+	explained := *p
+	explained.Detail, explained.Cause = flaw, p
+	return &explained
 }
 
 // SetHeaders sets the headers that an error response has in every dialect.

@@ -10,6 +10,7 @@ import (
 	"github.com/harepost/harepost/api/internal/jsondec"
 	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/internal/retrydelay"
 )
 
@@ -21,8 +22,8 @@ const (
 	minTimeout                 = 1_000             // ms; see also Parser.TimeoutLimit
 )
 
+// defaultPolicy leaves MaxAttempts to [delivery.DefaultAttemptsOf].
 var defaultPolicy = engine.Policy{
-	MaxAttempts:       5,
 	Backoff:           engine.BackoffExponential,
 	Jitter:            engine.JitterFull,
 	BaseDelay:         time.Second,
@@ -48,13 +49,21 @@ func (p *Parser) ReadPolicy(body []byte, own *engine.Policy) (engine.Policy, jso
 	r := p.Acquire(0, body)
 	defer r.Release()
 	r.Send.Policy, r.onlyPolicy, r.known = PolicyOrDefault(own), true, policyNames
-	err := r.ReadBody(func(name []byte) error {
-		if string(name) == "source" || string(name) == "warnings" { // a client writes back what it has read
-			_, err := r.Value()
-			return err
+	var attemptsSource []byte
+	err := r.ReadBody(func(name []byte) (err error) {
+		switch string(name) { // a client writes back what it has read
+		case "attempts_source":
+			attemptsSource, _, err = r.ReadString("attempts_source")
+		case "source", "warnings":
+			_, err = r.Value()
+		default:
+			err = r.readPolicyField(name)
 		}
-		return r.readPolicyField(name)
+		return err
 	})
+	if string(attemptsSource) == "server" && r.Send.Policy.MaxAttempts == delivery.DefaultAttempts {
+		r.Send.Policy.MaxAttempts = 0
+	}
 	send, warnings := r.Detach()
 	return send.Policy, warnings, err
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/harepost/harepost/api/internal/jsondec"
 	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/internal/phrase"
 	"github.com/harepost/harepost/internal/tracing"
 )
@@ -315,7 +316,7 @@ func (r *Request) finish(header []byte, now time.Time) error {
 	case r.hasBody || r.Send.Method == "GET" || r.Send.Method == "DELETE":
 		return jsondec.UnknownField(r.misnamedBody, r.known)
 	default:
-		return problem.Missing("body", `given in place of "`+r.misnamedBody+`", which is never sent; for an empty request, set body to ""`)
+		return problem.Missing("body", `given in place of "`+r.misnamedBody+`", which is never sent`)
 	}
 	if err := r.finishBody(); err != nil {
 		return err
@@ -330,6 +331,7 @@ func (r *Request) finish(header []byte, now time.Time) error {
 	if err := r.checkOrdering(); err != nil {
 		return err
 	}
+	r.Send.Policy.MaxAttempts = cmp.Or(r.Send.Policy.MaxAttempts, delivery.DefaultAttemptsOf(r.Send.Queue, r.Send.SkipFailed, r.scheduled))
 	if err := r.checkFlow(); err != nil {
 		return err
 	}

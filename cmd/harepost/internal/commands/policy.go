@@ -11,19 +11,20 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/remote"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 	"github.com/harepost/harepost/cmd/harepost/internal/view"
+	"github.com/harepost/harepost/engine/delivery"
 )
 
 // PolicyCmd implements "harepost policy".
 type PolicyCmd struct {
 	Show  policyShowCmd  `cmd:"" help:"Show the retry policy of sends that set none of their own."`
 	Set   policySetCmd   `cmd:"" help:"Change the given values for later sends. The others stay."`
-	Clear policyClearCmd `cmd:"" help:"Return to the server's default, which gives up after about 15 seconds."`
+	Clear policyClearCmd `cmd:"" help:"Return to the server's default."`
 }
 
 // policyFlags holds the flags of a retry policy. They have no defaults, because a value that a send
 // states overrides the account's.
 type policyFlags struct {
-	MaxAttempts  int           `name:"max-attempts" placeholder:"N" help:"Maximum number of attempts, 1 to 25. Server's default: 5."`
+	MaxAttempts  int           `name:"max-attempts" placeholder:"N" help:"Maximum number of attempts, 1 to 25. Server's default: 25, but 5 in a queue, with --on-failure skip, with --wait and for a schedule."`
 	Backoff      string        `name:"backoff" enum:",exponential,fixed" default:"" placeholder:"WORD" help:"Retry backoff: exponential or fixed. Server's default: exponential."`
 	BaseDelay    time.Duration `name:"base-delay" placeholder:"DURATION" help:"First retry delay. Server's default: 1s."`
 	MaxDelay     time.Duration `name:"max-delay" placeholder:"DURATION" help:"Longest retry delay. Server's default: 1h."`
@@ -103,7 +104,11 @@ func printPolicy(sh *terminal.Shell, p client.DefaultPolicy) {
 	}
 	millis := func(n int64) time.Duration { return time.Duration(n) * time.Millisecond }
 	fmt.Fprintln(sh.Out, paint.Bold("The "+terminal.Printable(p.Source)+"'s default policy"))
-	line("max attempts", p.MaxAttempts)
+	if p.AttemptsSource == "server" {
+		line("max attempts", fmt.Sprintf("%d, but %d in a queue, with on_failure skip and for a schedule", p.MaxAttempts, delivery.BriefAttempts))
+	} else {
+		line("max attempts", p.MaxAttempts)
+	}
 	line("backoff", p.Backoff)
 	line("base delay", millis(p.BaseDelayMS))
 	line("max delay", millis(p.MaxDelayMS))

@@ -119,13 +119,7 @@ func (p *accountPlan) compareSettings(want, has *accountSettings) error {
 			return err
 		})
 	}
-	// The policy's values are written, so the second server's own is never deleted.
-	if changes := describeChanges(has.policy.Policy, want.policy.Policy); changes != "" && (want.policy.Source == "account" || has.policy.Source == "account") {
-		p.write(true, "default policy", changes, func(ctx context.Context, a *account) error {
-			_, err := a.ChangeDefaultPolicy(ctx, want.policy.Policy)
-			return err
-		})
-	}
+	p.comparePolicy(want.policy, has.policy)
 	p.compareFormat(want.format, has.format)
 	if err := p.compareCredentials(want, has); err != nil {
 		return err
@@ -305,4 +299,26 @@ func rateLimitText(perMinute *int) string {
 		return "no limit"
 	}
 	return fmt.Sprint(*perMinute, " a minute")
+}
+
+// comparePolicy writes the values of the first server's policy, so the second server keeps a policy of its own.
+func (p *accountPlan) comparePolicy(want, has client.DefaultPolicy) {
+	for _, policy := range []*client.DefaultPolicy{&want, &has} {
+		if policy.AttemptsSource == "server" {
+			policy.MaxAttempts = 0
+		}
+	}
+	changes := describeChanges(has.Policy, want.Policy)
+	if changes == "" || want.Source != "account" && has.Source != "account" {
+		return
+	}
+	p.write(true, "default policy", changes, func(ctx context.Context, a *account) (err error) {
+		if want.MaxAttempts == 0 && has.MaxAttempts != 0 { // a change would keep the number
+			err = a.DeleteDefaultPolicy(ctx)
+		}
+		if err == nil {
+			_, err = a.ChangeDefaultPolicy(ctx, want.Policy)
+		}
+		return err
+	})
 }

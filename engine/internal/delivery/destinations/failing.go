@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/internal/delivery/schedbridge"
 	"github.com/harepost/harepost/engine/internal/views/stats"
 	"github.com/harepost/harepost/engine/state"
@@ -119,8 +120,11 @@ func (r *Reporter) reportFailing(s *condition.Survey, explained map[state.Lane]b
 		f := &lanes[i]
 		v, isListed := r.inspect().Lane(f.Lane)
 		pending := r.pending(f.Lane, &v)
-		streak, whole := r.lastingStreak(f, pending > 0, v.Pace > 0, s.Now)
-		if streak == nil || r.isStopped(f.Lane) || v.Waits && v.Reason.IsOutage() {
+		if r.isStopped(f.Lane) || v.Waits && v.Reason.IsOutage() {
+			continue
+		}
+		streak, whole := r.lastingStreak(f, pending > 0, v.Pace > 0, s.Now, r.reportStuck(s, f, &v))
+		if streak == nil {
 			continue
 		}
 		subject, text := r.subject(f.Account, f.Name)
@@ -149,10 +153,13 @@ func (r *Reporter) reportFailing(s *condition.Survey, explained map[state.Lane]b
 }
 
 // lastingStreak returns the longest streak that makes a lane count as failing, or nil. whole is the verdict
-// on all of its URLs together. One of several must have failed for passingFailure by itself.
-func (r *Reporter) lastingStreak(f *stats.FailingLane, hasPending, isPaced bool, now time.Time) (longest *stats.Streak, whole Verdict) {
+// on all of its URLs together. One of several must have failed for passingFailure by itself. The failures of a
+// stuck delivery alone say nothing about the receiver.
+func (r *Reporter) lastingStreak(f *stats.FailingLane, hasPending, isPaced bool, now time.Time, stuck []delivery.ID) (longest *stats.Streak, whole Verdict) {
 	age := func(unixMilli int64) time.Duration { return now.Sub(time.UnixMilli(unixMilli)) }
-	isCurrent := func(s *stats.Streak) bool { return age(s.Last).Abs() < idleFailure || hasPending && s.RetryAt != 0 }
+	isCurrent := func(s *stats.Streak) bool {
+		return (age(s.Last).Abs() < idleFailure || hasPending && s.RetryAt != 0) && !slices.Contains(stuck, s.Delivery)
+	}
 	isActive := false
 	for i := range f.URLs {
 		s := &f.URLs[i]
@@ -162,6 +169,7 @@ func (r *Reporter) lastingStreak(f *stats.FailingLane, hasPending, isPaced bool,
 		isActive = true
 		// A host's rate limit refuses whichever URL comes next.
 		isExcused := s.HTTPStatus == http.StatusTooManyRequests && (isPaced || s.Last-s.First < passingRefusal.Milliseconds())
+		isExcused = isExcused || len(stuck) > 0 && !s.Delivery.IsZero() // an id in the path; few are reported as stuck
 		lasts := s.Isolated && s.Last-s.First >= passingFailure.Milliseconds() && !isExcused
 		isRecent := age(max(s.Last, s.RetryAt)) < idleFailure
 		isLongest := longest == nil || s.First < longest.First

@@ -146,6 +146,10 @@ func (r *Reporter) explainedLanes() map[laneName]bool {
 		switch c.Kind {
 		case condition.DestinationFailing, condition.DestinationBehind:
 			lanes[laneName{c.Subject.Account, c.Subject.ID}] = true
+		case condition.OrderBlocked:
+			if c.Code != "" { // its delivery is still retried, and so would be late too
+				lanes[laneName{c.Subject.Account, c.Receiver}] = true
+			}
 		case condition.EndpointFailing, condition.EndpointBlocked:
 			lanes[laneName{c.Subject.Account, lane.FlowPrefix + c.Subject.ID}] = true
 		}

@@ -18,24 +18,25 @@ import (
 // The versions. A feature that older nodes cannot read joins Newest until that is released, and
 // then gets a new version. A version holds all that its release adds, and so has its name.
 const (
-	First      = 1
-	Trust      = 2 // trusted accounts, Policy.RetryOn and idempotency keys without quotes
-	Records    = 3 // records, messages and extended job filters
-	Release0_3 = 4 // one delivery for a message at an endpoint, whose status the history mirrors
-	Release0_4 = 5 // a replayed dead letter that blocks its order goes after the older replayed ones; lineages; work names its key; cron of other dialects
-	Release0_5 = 6 // a body may be compressed before it is encrypted
-	Release0_7 = 7 // a change may add a manual attempt, also to a send
-	Release0_8 = 8 // a later time withdraws that attempt
+	First       = 1
+	Trust       = 2 // trusted accounts, Policy.RetryOn and idempotency keys without quotes
+	Records     = 3 // records, messages and extended job filters
+	Release0_3  = 4 // one delivery for a message at an endpoint, whose status the history mirrors
+	Release0_4  = 5 // a replayed dead letter that blocks its order goes after the older replayed ones; lineages; work names its key; cron of other dialects
+	Release0_5  = 6 // a body may be compressed before it is encrypted
+	Release0_7  = 7 // a change may add a manual attempt, also to a send
+	Release0_8  = 8 // a later time withdraws that attempt
+	Release0_11 = 9 // an account's policy may leave the number of attempts to the default
 
 	// Base is the newest version that the last release reads, and so every node of a cluster.
 	Base = Release0_8
 
 	// Newest is the newest version that this program reads.
-	Newest = Release0_8
+	Newest = Release0_11
 )
 
 // releases names the first release that reads each version that a command puts into effect.
-var releases = [Newest + 1]string{Release0_3: "0.3.0", Release0_4: "0.4.0", Release0_5: "0.5.0", Release0_7: "0.7.0", Release0_8: "0.8.0"}
+var releases = [Newest + 1]string{Release0_3: "0.3.0", Release0_4: "0.4.0", Release0_5: "0.5.0", Release0_7: "0.7.0", Release0_8: "0.8.0", Release0_11: "0.11.0"}
 
 // StampOf returns the stamp of a version. It is zero if no command puts the version into effect.
 func StampOf(version int) Stamp {

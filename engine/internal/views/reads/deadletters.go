@@ -161,7 +161,7 @@ func (d *DeadLetters) Report(s *condition.Survey) (failure error) {
 				LatestAt: c.newest, Receiver: c.receiver,
 			}
 			if c.raise != "" {
-				found.Cause += " Sends have run out of " + defaultText + "."
+				found.Cause += " Sends have run out of " + briefText + "."
 				found.Advice = "Give later sends more attempts, so that they outlast a deploy. Find these with `harepost dead-letters list`, and replay or purge them."
 				found.Command = c.raise
 			}

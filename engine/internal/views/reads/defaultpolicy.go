@@ -1,6 +1,7 @@
 package reads
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -10,33 +11,34 @@ import (
 	"github.com/harepost/harepost/internal/condition"
 )
 
-// The contract of /v1 fixes a default policy that a receiver's ordinary deploy outlasts.
+// The few attempts that some sends have by default, and that a policy may name, do not outlast a deploy.
 const (
-	defaultAttempts = 5
-	defaultDelays   = 15 * time.Second // at most, in all
-	defaultText     = "the default of 5 attempts within 15 s"
+	briefDelays = 15 * time.Second // at most, in all
+	briefText   = "5 attempts within 15 s"
 
 	moreAttempts = " --max-attempts 15" // which wait for up to three hours
 )
 
-// raiseDefault returns the command that would have given d more attempts, if it has run out of the
-// default policy. Otherwise it returns "".
+// raiseDefault returns the command that would have given d more attempts, if it has run out of a default
+// with so few. Otherwise it returns "".
 func raiseDefault(dir *state.Directory, a account.ID, d *delivery.Delivery) string {
+	const brief = delivery.BriefAttempts
 	isPlainSend := d.Message.ID.IsZero() && !d.QStash.Enabled && d.CallbackOf == "" && d.RetryDelay == ""
-	if d.Status != delivery.DeadLetter || !isPlainSend || d.MaxAttempts != defaultAttempts || len(d.Attempts) < defaultAttempts {
+	if d.Status != delivery.DeadLetter || !isPlainSend || d.MaxAttempts != brief || len(d.Attempts) < brief {
 		return ""
 	}
 	var waited time.Duration
-	for _, attempt := range d.Attempts[len(d.Attempts)-defaultAttempts : len(d.Attempts)-1] {
+	for _, attempt := range d.Attempts[len(d.Attempts)-brief : len(d.Attempts)-1] {
 		waited += attempt.NextAttemptAt.Sub(attempt.CreatedAt)
 	}
 	owner, _ := dir.Account(a)
+	named := cmp.Or(owner.DefaultPolicy, &delivery.Policy{}).MaxAttempts
 	switch {
-	case waited.Truncate(time.Second) > defaultDelays:
+	case waited.Truncate(time.Second) > briefDelays:
 		return ""
 	case d.ScheduleID != "":
 		return condition.Command("schedules set"+moreAttempts, d.ScheduleID)
-	case owner.DefaultPolicy != nil && owner.DefaultPolicy.MaxAttempts > defaultAttempts:
+	case cmp.Or(named, delivery.DefaultAttemptsOf(d.Queue, d.SkipFailed, false)) > brief:
 		return "" // it has been raised since, or the send has asked for five
 	}
 	return condition.Command("policy set" + moreAttempts)
@@ -46,6 +48,6 @@ func raiseDefault(dir *state.Directory, a account.ID, d *delivery.Delivery) stri
 func warnOfDefault(dir *state.Directory, a account.ID, d *delivery.Delivery) {
 	if command := raiseDefault(dir, a, d); command != "" {
 		last := &d.Attempts[len(d.Attempts)-1]
-		last.Warnings = append(slices.Clip(last.Warnings), "it has run out of "+defaultText+": give later sends more with `"+command+"`")
+		last.Warnings = append(slices.Clip(last.Warnings), "it has run out of "+briefText+": give later sends more with `"+command+"`")
 	}
 }

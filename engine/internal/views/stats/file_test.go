@@ -2,6 +2,7 @@ package stats
 
 import (
 	"bytes"
+	"encoding/hex"
 	"fmt"
 	"os"
 	"strings"
@@ -9,10 +10,12 @@ import (
 
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/command"
+	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/coretest"
 	"github.com/harepost/harepost/engine/lane"
 	"github.com/harepost/harepost/engine/state"
+	"github.com/harepost/harepost/test/must"
 )
 
 func TestFilesKeepTheirBytes(t *testing.T) {
@@ -28,7 +31,8 @@ func TestFilesKeepTheirBytes(t *testing.T) {
 	c.resultsOf(7).succeededAt[1] = now
 	c.resultsOf(7).failing[2] = &FailingLane{
 		state.Lane{Account: 7, Destination: 2}, lane.Name{Kind: lane.Flow, Text: "a"}, 3,
-		Streak{4, 5, 6, "b", 503}, []URLStreak{{Streak{7, now, 8, "c", 404}, 9, true}},
+		Streak{4, 5, 6, "b", 503, delivery.ID{}}, []URLStreak{{Streak{7, now, 8, "c", 404, delivery.ID{1}}, 9, true}},
+		[]DeliveryStreak{{Streak{7, now, 8, "c", 404, delivery.ID{1}}, true, false}},
 	}
 	want, err := os.ReadFile("testdata/files.hex")
 	for range 2 { // the second round saves what the first has loaded
@@ -44,4 +48,13 @@ func TestFilesKeepTheirBytes(t *testing.T) {
 		}
 		c = reopen(c)
 	}
+}
+
+func TestFirstVersionOfTheLanesFileIsRead(t *testing.T) {
+	file, err := hex.DecodeString("010000000000000007000000000000000180e8ead6c16800000000000000000700000000000000020601020161080a0cee0701620e80e8ead6c16810a8060163000000000000000901")
+	must.NoError(t, err)
+	c := newCollector(t)
+	must.NoError(t, c.decodeLanes(file))
+	f := c.FailingLanes(7)[0]
+	must.Equal(t, "the lane", fmt.Sprint(f.Name.Text, f.Whole.HTTPStatus, f.URLs[0].URL, f.URLs[0].Isolated, len(f.Deliveries)), "a503 9 true 0")
 }

@@ -2,8 +2,6 @@ package stats
 
 import (
 	"cmp"
-	"errors"
-	"io"
 	"maps"
 	"net/http"
 	"slices"
@@ -12,7 +10,6 @@ import (
 
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/delivery"
-	"github.com/harepost/harepost/engine/internal/stored/codec"
 	"github.com/harepost/harepost/engine/internal/stored/wire"
 	"github.com/harepost/harepost/engine/lane"
 	"github.com/harepost/harepost/engine/state"
@@ -22,8 +19,9 @@ const (
 	// SuccessMemory is how long the last success of a lane without failures is known at least.
 	SuccessMemory = time.Minute
 
-	maxLanes      = 1 << 15 // of an account, in each map of its laneResults
-	maxURLStreaks = 8       // of a lane
+	maxLanes           = 1 << 15 // of an account, in each map of its laneResults
+	maxURLStreaks      = 8       // of a lane
+	maxDeliveryStreaks = 8       // of a lane
 
 	// sharedLimitURLs is the number of URLs with 429 from which their host's rate limit is the likely cause.
 	sharedLimitURLs = 4
@@ -34,10 +32,16 @@ type Streak struct {
 	First, Last int64 // 0 if there is no failure
 	RetryAt     int64 // the latest retry that the failures have planned, or 0
 	Code        string
-	HTTPStatus  int // of the last failure, as is Code
+	HTTPStatus  int         // of the last failure, as is Code
+	Delivery    delivery.ID // the one that has had all of the failures; zero if there are several
 }
 
 func (s *Streak) add(at *state.Attempted, code string, status int) {
+	if s.First == 0 {
+		s.Delivery = at.ID
+	} else if s.Delivery != at.ID {
+		s.Delivery = delivery.ID{}
+	}
 	s.First, s.Last, s.HTTPStatus = min(cmp.Or(s.First, at.At), at.At), at.At, status
 	if at.Status == delivery.Retrying {
 		s.RetryAt = max(s.RetryAt, at.NextDue)
@@ -59,14 +63,25 @@ type URLStreak struct {
 	Isolated bool   // another URL has succeeded between two of its failures
 }
 
-// A FailingLane is a lane of sends with a URL whose last attempt has failed.
+// A DeliveryStreak is the streak of a delivery that has failed so often that it would have ended with
+// [delivery.BriefAttempts], and is retried. A 429 does not count, because a limit refuses whichever comes next.
+type DeliveryStreak struct {
+	Streak
+	Isolated  bool // another delivery has succeeded between two of these failures
+	IsOrdered bool // it has an ordering key
+}
+
+// A FailingLane is a lane of sends with a URL or a delivery whose last attempt has failed.
 type FailingLane struct {
 	state.Lane
 	Name        lane.Name
 	LastSuccess int64  // Unix milliseconds; 0 if it is not known
 	Whole       Streak // since the last success of any URL
 	URLs        []URLStreak
+	Deliveries  []DeliveryStreak // at most maxDeliveryStreaks of them
 }
+
+func (f *FailingLane) isEmpty() bool { return len(f.URLs)+len(f.Deliveries) == 0 }
 
 // laneResults has the last results of an account's lanes of sends, by destination. Counting the end
 // of the log again leaves it as it is, so it needs no index.
@@ -99,9 +114,12 @@ func (c *Collector) countResult(e *state.Entry) {
 	}
 	url, _ := delivery.ReadURLHash(record) // the attempt has decoded the record
 	isURL := func(s URLStreak) bool { return s.URL == url }
+	if f != nil && at.Status != delivery.Retrying {
+		f.Deliveries = slices.DeleteFunc(f.Deliveries, func(s DeliveryStreak) bool { return s.Delivery == at.ID })
+	}
 	if at.Succeeded {
 		f.forgetSharedLimit()
-		if f.LastSuccess, f.Whole, f.URLs = at.At, (Streak{}), slices.DeleteFunc(f.URLs, isURL); len(f.URLs) == 0 {
+		if f.LastSuccess, f.Whole, f.URLs = at.At, (Streak{}), slices.DeleteFunc(f.URLs, isURL); f.isEmpty() {
 			delete(r.failing, destination)
 			r.noteSuccess(destination, at.At)
 		}
@@ -120,9 +138,44 @@ func (c *Collector) countResult(e *state.Entry) {
 		i = f.addURL(url)
 	}
 	s := &f.URLs[i]
-	s.Isolated = s.Isolated || s.First != 0 && s.First < f.LastSuccess && f.LastSuccess <= at.At
+	s.Isolated = s.Isolated || f.hasSucceededSince(&s.Streak, at)
 	s.add(at, code, made.HTTPStatus)
+	if at.Status == delivery.Retrying && made.Number >= delivery.BriefAttempts && made.HTTPStatus != http.StatusTooManyRequests {
+		d := f.streakOf(at, record)
+		d.Isolated = d.Isolated || f.hasSucceededSince(&d.Streak, at) || s.Isolated && s.Delivery == at.ID
+		d.add(at, code, made.HTTPStatus)
+		if d.Isolated {
+			return // its failure says nothing about the receiver
+		}
+	}
 	f.Whole.add(at, code, made.HTTPStatus)
+}
+
+// hasSucceededSince reports whether the lane has had a success between the start of a streak and an attempt.
+func (f *FailingLane) hasSucceededSince(s *Streak, at *state.Attempted) bool {
+	return s.First != 0 && s.First < f.LastSuccess && f.LastSuccess <= at.At
+}
+
+// streakOf returns the streak of a delivery. It returns a new one that is not kept if the list is full, so that
+// those in the list can last.
+func (f *FailingLane) streakOf(at *state.Attempted, record []byte) *DeliveryStreak {
+	if i := slices.IndexFunc(f.Deliveries, func(s DeliveryStreak) bool { return s.Delivery == at.ID }); i >= 0 {
+		return &f.Deliveries[i]
+	}
+	f.Deliveries = slices.DeleteFunc(f.Deliveries, func(s DeliveryStreak) bool { // canceled, or held up
+		return len(f.Deliveries) == maxDeliveryStreaks && at.At-s.RetryAt > SuccessMemory.Milliseconds()
+	})
+	if len(f.Deliveries) == maxDeliveryStreaks {
+		return new(DeliveryStreak)
+	}
+	f.Deliveries = append(f.Deliveries, DeliveryStreak{IsOrdered: decodeRecord(record).OrderingKey != ""})
+	return &f.Deliveries[len(f.Deliveries)-1]
+}
+
+func decodeRecord(record []byte) *delivery.Record {
+	var rec delivery.Record
+	_ = (&delivery.Row{Record: record}).DecodeRecord(&rec) // the attempt has decoded it
+	return &rec
 }
 
 // forgetSharedLimit drops the streaks of 429 if many URLs have one. A host's limit refuses whichever URL comes
@@ -147,10 +200,8 @@ func (r *laneResults) noteSuccess(destination uint64, at int64) {
 
 // beginFailing adds the lane of a delivery's record to the failing ones.
 func (r *laneResults) beginFailing(l state.Lane, record []byte) *FailingLane {
-	var rec delivery.Record
-	_ = (&delivery.Row{Record: record}).DecodeRecord(&rec) // the attempt has decoded it
 	makeSpace(r.failing)
-	r.failing[l.Destination] = &FailingLane{Lane: l, Name: lane.NameOf(&rec), LastSuccess: r.succeededAt[l.Destination]}
+	r.failing[l.Destination] = &FailingLane{Lane: l, Name: lane.NameOf(decodeRecord(record)), LastSuccess: r.succeededAt[l.Destination]}
 	return r.failing[l.Destination]
 }
 
@@ -183,7 +234,7 @@ func (c *Collector) FailingLanes(a account.ID) (list []FailingLane) {
 	c.eachResults(a, func(_ account.ID, r *laneResults) {
 		for _, f := range r.failing {
 			list = append(list, *f)
-			list[len(list)-1].URLs = slices.Clone(f.URLs)
+			list[len(list)-1].URLs, list[len(list)-1].Deliveries = slices.Clone(f.URLs), slices.Clone(f.Deliveries)
 		}
 	})
 	return list
@@ -202,89 +253,4 @@ func (c *Collector) eachResults(a account.ID, fn func(account.ID, *laneResults))
 			}
 		})
 	}
-}
-
-// The lanes have a file of their own, which release 0.3.0 ignores. Its layout is:
-//
-//	version   byte
-//	lanes     see laneFields
-//	checksum  as in the other file
-const (
-	lanesFileName    = "destinations"
-	lanesFileVersion = 1
-)
-
-// encodeLanes writes the content of the file. It drops what has expired, and deleted accounts.
-func (c *Collector) encodeLanes(to io.Writer) error {
-	b, now, dir := []byte{lanesFileVersion}, c.core.TrustedNow().UnixMilli(), c.core.State().Directory()
-	c.eachResults(Server, func(a account.ID, r *laneResults) {
-		r.dropExpired(now)
-		if !dir.Has(a) || len(r.succeededAt)+len(r.failing) == 0 {
-			delete(c.lanes, a)
-			return
-		}
-		for destination, at := range r.succeededAt {
-			b = codec.Append(b, &FailingLane{Lane: state.Lane{Account: a, Destination: destination}, LastSuccess: at}, laneFields)
-		}
-		for _, f := range r.failing {
-			b = codec.Append(b, f, laneFields)
-		}
-	})
-	_, err := to.Write(appendChecksum(b))
-	return err
-}
-
-func (r *laneResults) dropExpired(now int64) {
-	maps.DeleteFunc(r.succeededAt, func(_ uint64, at int64) bool { return max(now-at, at-now) > 2*SuccessMemory.Milliseconds() })
-	maps.DeleteFunc(r.failing, func(_ uint64, f *FailingLane) bool {
-		f.URLs = slices.DeleteFunc(f.URLs, func(s URLStreak) bool { return s.isExpired(now) })
-		return len(f.URLs) == 0
-	})
-}
-
-// laneFields stores a failing lane, or without URLs only the last success of a lane.
-func laneFields(c *codec.Coder, f *FailingLane) {
-	codec.ID(c, &f.Account)
-	c.Uint64(&f.Destination)
-	c.Int64(&f.LastSuccess)
-	if len(codec.ListUpTo(c, &f.URLs, maxURLStreaks)) == 0 {
-		return
-	}
-	codec.Nested(c, &f.Name, lane.Name.Append, lane.ReadName)
-	streakFields(c, &f.Whole)
-	for i := range f.URLs {
-		streakFields(c, &f.URLs[i].Streak)
-		c.Uint64(&f.URLs[i].URL)
-		c.Bool(&f.URLs[i].Isolated)
-	}
-}
-
-func streakFields(c *codec.Coder, s *Streak) {
-	c.Int64(&s.First)
-	c.Int64(&s.Last)
-	c.Int64(&s.RetryAt)
-	c.Int(&s.HTTPStatus)
-	c.CopiedString(&s.Code)
-}
-
-// decodeLanes loads the file without its checksum. After an error, c has no lanes.
-func (c *Collector) decodeLanes(b []byte) error {
-	r := wire.NewReader(b)
-	if r.Byte() != lanesFileVersion {
-		return errors.New("the version is unknown")
-	}
-	for len(r.Rest()) > 0 && r.Err() == nil {
-		f := codec.Read(&r, laneFields)
-		results := c.resultsOf(f.Account)
-		if len(f.URLs) == 0 {
-			results.succeededAt[f.Destination] = f.LastSuccess
-		} else {
-			f.Name.Text = strings.Clone(f.Name.Text)
-			results.failing[f.Destination] = new(f)
-		}
-	}
-	if r.Err() != nil {
-		clear(c.lanes)
-	}
-	return r.Err()
 }

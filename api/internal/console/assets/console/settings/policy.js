@@ -7,6 +7,7 @@ import { card, facts } from "../../shared/widgets.js";
 /**
  * @typedef {object} Policy
  * @property {"account" | "server"} source
+ * @property {"account" | "server"} [attempts_source]
  * @property {number} max_attempts
  * @property {"exponential" | "fixed"} backoff
  * @property {number} base_delay_ms
@@ -37,7 +38,8 @@ function totalDelay(policy) {
 export function policyCard(policy) {
   const description = `Sends use the ${policy.source}'s default, except for the values that they set.`;
   return card({ title: "Retry policy", description }, facts([
-    ["Attempts", policy.max_attempts],
+    ["Attempts", [policy.max_attempts,
+      policy.attempts_source === "server" && h("small", {}, "Only 5 in a queue, with on_failure skip, and for a schedule.")]],
     ["Total delay", `Up to ${duration(totalDelay(policy))}`],
     ["Backoff", policy.backoff === "fixed" ? "Fixed" : "Exponential"],
     ["First delay", duration(policy.base_delay_ms)],
