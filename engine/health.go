@@ -75,20 +75,17 @@ func (e *Engine) logLocked(err error) {
 const quiescePoll = 5 * time.Millisecond
 
 // Quiesce prevents new attempts, and waits until those in flight are recorded or ctx ends. A new
-// leader then has no attempt to repeat. Shortly before ctx's deadline, it ends the responses that are
-// still streamed. Sends are still accepted. Attempts start again after Resume or in the next term.
+// leader then has no attempt to repeat. Sends are still accepted. Attempts start
+// again after Resume or in the next term.
 func (e *Engine) Quiesce(ctx context.Context) error {
 	d := e.dispatcher()
 	d.SetQuiesced(true)
-	began, tick := time.Now(), time.Tick(quiescePoll)
+	tick := time.Tick(quiescePoll)
 	for d.Unfinished() > 0 {
 		select {
 		case <-tick:
 			if err := e.core.FailedErr(); err != nil {
 				return err
-			}
-			if deadline, ok := ctx.Deadline(); ok {
-				d.EndStreamsInTime(began, deadline)
 			}
 		case <-ctx.Done():
 			return ctx.Err()

@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 	"net/http"
+	"regexp"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -34,14 +35,19 @@ func newStreamServer(t *testing.T, finish <-chan struct{}) *jobServer {
 	return j
 }
 
-// mustBeDeliveredOnce checks that a job had one attempt, whose warnings contain warning, or are empty like it.
-func mustBeDeliveredOnce(t *testing.T, d Delivery, warning string) {
+// mustBeDeliveredOnce checks that a job had one attempt, which has succeeded.
+func mustBeDeliveredOnce(t *testing.T, d Delivery) {
 	t.Helper()
 	if d.Status != StatusDelivered || len(d.Attempts) != 1 {
 		t.Fatalf("the job is %s: %+v", d.Status, d.Attempts)
 	}
-	if got := strings.Join(d.Attempts[0].Warnings, "\n"); !strings.Contains(got, warning) || (got == "") != (warning == "") {
-		t.Errorf("warnings %q, want %q", got, warning)
+}
+
+// mustBeCutOff checks that an attempt has failed without a status, and that its error matches a pattern.
+func mustBeCutOff(t *testing.T, a Attempt, pattern string) {
+	t.Helper()
+	if a.Outcome != OutcomeFailed || a.HTTPStatus != 0 || !regexp.MustCompile(pattern).MatchString(a.Error) {
+		t.Errorf("%v with the status %d and the error %q, want %q", a.Outcome, a.HTTPStatus, a.Error, pattern)
 	}
 }
 
@@ -65,7 +71,7 @@ func TestStreamingJobRunsToItsEndAndHoldsItsOrder(t *testing.T) {
 			t.Fatalf("job %d has ended before its response; %d have started", i, n)
 		}
 		finish <- struct{}{}
-		mustBeDeliveredOnce(t, await(t, e, a, id), "")
+		mustBeDeliveredOnce(t, await(t, e, a, id))
 	}
 }
 
@@ -76,39 +82,77 @@ func sendQuickly(t *testing.T, e *Engine, a AccountID) DeliveryID {
 	return r.ID
 }
 
-// nearlyOver is a context whose deadline has come, and that still lets the caller finish.
-type nearlyOver struct{ context.Context }
-
-func (nearlyOver) Deadline() (time.Time, bool) { return time.Now().Add(-time.Second), true }
-
-func TestStreamingJobIsRecordedBeforeATransfer(t *testing.T) {
+func TestJobThatCrashesInItsStreamIsRetriedAndReported(t *testing.T) {
 	t.Parallel()
-	j, m, o := newStreamServer(t, nil), newSharedLog(1).member(), testOptions(t, vfs.NewMem())
-	o.Replica = m
-	e := openEngine(t, o)
-	m.lead(t)
-	a := newAccount(t, e)
-	id := j.start(t, e, a)
-	j.awaitRunning(t, 1)
-	must.NoError(t, e.Quiesce(nearlyOver{t.Context()}))
-	m.follow(t)
-	m.lead(t)
-	mustBeDeliveredOnce(t, await(t, e, a, id), "transferred its leadership")
-	must.Equal(t, "requests", j.started.Load(), 1)
+	e := openEngine(t, testOptions(t, vfs.NewMem()))
+	a, reports := newAccount(t, e), make(chan string, 1)
+	s := sendTo(receiver(t, func(w http.ResponseWriter, r *http.Request) {
+		_, _ = io.Copy(io.Discard, r.Body)
+		_, _ = io.WriteString(w, "step 8 of 20")
+		w.(http.Flusher).Flush()
+		panic(http.ErrAbortHandler)
+	}), "job")
+	s.Policy.MaxAttempts, s.Policy.BaseDelay, s.Policy.MaxDelay = 2, time.Millisecond, time.Millisecond
+	s.FailureCallback = &Callback{Method: "POST", Policy: s.Policy, Target: receiver(t, func(_ http.ResponseWriter, r *http.Request) {
+		body, _ := io.ReadAll(r.Body)
+		reports <- string(body)
+	})}
+	r, err := e.Send(t.Context(), a, s)
+	must.NoError(t, err)
+	d := await(t, e, a, r.ID)
+	if d.Status != StatusDeadLetter || len(d.Attempts) != 2 {
+		t.Fatalf("the job is %s: %+v", d.Status, d.Attempts)
+	}
+	mustBeCutOff(t, d.Attempts[1], "^connection_reset: the target began a 2xx response")
+	if report := <-reports; !strings.Contains(report, d.Attempts[1].Error) || strings.Contains(report, `"response"`) {
+		t.Errorf("the failure callback has %s", report)
+	}
 }
 
-func TestStreamingJobIsRecordedBeforeAStop(t *testing.T) {
+func TestStreamThatOutlastsItsTimeoutFailsWithAdvice(t *testing.T) {
 	harnesstest.Long(t) // a bubble's clock would stand still during the attempt
 	t.Parallel()
-	j, o := newStreamServer(t, nil), testOptions(t, vfs.NewMem())
-	o.DrainTimeout = 4 * time.Second
-	e := openEngine(t, o)
-	a := newAccount(t, e)
-	id := j.start(t, e, a)
-	j.awaitRunning(t, 1)
-	must.NoError(t, e.Close())
-	mustBeDeliveredOnce(t, await(t, openEngine(t, o), a, id), "the server was stopped")
-	must.Equal(t, "requests", j.started.Load(), 1)
+	j, e := newStreamServer(t, nil), openEngine(t, testOptions(t, vfs.NewMem()))
+	a, s := newAccount(t, e), sendTo(j.target, "job")
+	s.Policy.Timeout, s.Policy.MaxAttempts = 3*time.Second, 1
+	r, err := e.Send(t.Context(), a, s)
+	must.NoError(t, err)
+	mustBeCutOff(t, await(t, e, a, r.ID).Attempts[0], `^timeout: .* within the timeout of 3 s; raise the send's delivery\.timeout_ms`)
+}
+
+func TestStreamingJobIsRepeatedWithoutUsingAnAttempt(t *testing.T) {
+	t.Parallel()
+	const wait = 200 * time.Millisecond
+	for _, event := range []string{"stop", "transfer"} {
+		t.Run(event, func(t *testing.T) {
+			t.Parallel()
+			finish := make(chan struct{})
+			j, m, o := newStreamServer(t, finish), newSharedLog(1).member(), testOptions(t, vfs.NewMem())
+			if o.DrainTimeout = wait; event == "transfer" {
+				o.Replica = m
+			}
+			e := openEngine(t, o)
+			if o.Replica != nil {
+				m.lead(t)
+			}
+			a := newAccount(t, e)
+			id := j.start(t, e, a)
+			j.awaitRunning(t, 1)
+			if o.Replica == nil {
+				must.NoError(t, e.Close())
+				e = openEngine(t, o)
+			} else {
+				ctx, cancel := context.WithTimeout(t.Context(), wait)
+				defer cancel()
+				must.Equal(t, "the wait for the job", e.Quiesce(ctx), context.DeadlineExceeded)
+				m.follow(t)
+				m.lead(t)
+			}
+			close(finish)
+			mustBeDeliveredOnce(t, await(t, e, a, id))
+			must.Equal(t, "requests", j.started.Load(), 2)
+		})
+	}
 }
 
 func TestStreamingJobMayFinishWhileTheServerWaitsForIt(t *testing.T) {
@@ -118,13 +162,14 @@ func TestStreamingJobMayFinishWhileTheServerWaitsForIt(t *testing.T) {
 	a := newAccount(t, e)
 	id := j.start(t, e, a)
 	j.awaitRunning(t, 1)
-	e.dispatcher().EndStreamsInTime(time.Now(), time.Now().Add(time.Hour))
+	e.dispatcher().SetQuiesced(true)
 	close(finish)
-	mustBeDeliveredOnce(t, await(t, e, a, id), "")
+	must.NoError(t, e.Quiesce(t.Context()))
+	mustBeDeliveredOnce(t, await(t, e, a, id))
 }
 
 // The first stream moves to the only long slot, and the second is evicted.
-func TestEvictedStreamIsDelivered(t *testing.T) {
+func TestEvictedStreamFails(t *testing.T) {
 	t.Parallel()
 	j, o := newStreamServer(t, nil), testOptions(t, vfs.NewMem())
 	o.MaxInFlight, o.MaxLongInFlight, o.DrainTimeout = 2, 1, time.Millisecond
@@ -140,10 +185,9 @@ func TestEvictedStreamIsDelivered(t *testing.T) {
 	evicted := other.start(t, e, a)
 	other.awaitRunning(t, 1)
 	step(e, 31*time.Second)
-	mustBeDeliveredOnce(t, await(t, e, a, evicted), "too many slow jobs")
+	mustBeCutOff(t, await(t, e, a, evicted).Attempts[0], "^timeout: .*too many slow jobs")
 }
 
-// Each stream is delivered at its timeout, so the scheduler sees a receiver that is slow but healthy.
 func TestEndlessStreamsDoNotDelayAnotherReceiver(t *testing.T) {
 	t.Parallel()
 	const slots = 16

@@ -3,8 +3,10 @@ package transport
 import (
 	"bufio"
 	"bytes"
+	"errors"
 	"io"
 	"math"
+	"net"
 
 	"golang.org/x/net/http/httpguts"
 )
@@ -16,6 +18,8 @@ type responseBody struct {
 	chunked   bool
 	begun     bool // the first chunk has been read
 	ambiguous bool // the framing is irregular: another parser might find a different end
+
+	endsWithConn bool // any end that the peer gives the connection, also a reset, is the body's end
 }
 
 // body returns the reader of the body that the head announces.
@@ -49,6 +53,8 @@ func (b *responseBody) Read(p []byte) (int, error) {
 		if err == io.EOF {
 			err = io.ErrUnexpectedEOF
 		}
+	} else if b.endsWithConn && closedByPeer(err) && !errors.Is(err, net.ErrClosed) {
+		err = io.EOF
 	}
 	return n, err
 }
@@ -99,10 +105,13 @@ func (b *responseBody) line() ([]byte, error) {
 	return trimLineEnd(line), err
 }
 
-// badChunk returns err if it is an I/O error, and errChunk otherwise.
+// badChunk returns the error of a framing line that could not be read, or errChunk if err is nil.
 func badChunk(err error) error {
-	if err == nil || err == io.EOF {
+	switch err {
+	case nil:
 		return errChunk
+	case io.EOF:
+		return io.ErrUnexpectedEOF
 	}
 	return err
 }

@@ -10,7 +10,7 @@ import (
 )
 
 // A Capture asks for the whole response of an attempt, in Result.Response. Its body may then take
-// until the end of Request.Timeout. The outcome still depends only on the head.
+// until the end of Request.Timeout. Asking for it does not change the outcome.
 type Capture struct {
 	MaxBytes     int  // of the body
 	OnlyFailures bool // a 2xx is not captured
@@ -28,8 +28,6 @@ type Response struct {
 
 	Body          []byte // as it was sent, and so not decompressed
 	BodyTruncated bool   // it was too long, too slow, or broke off
-
-	BodyDuration time.Duration // from the end of the head
 }
 
 const (
@@ -77,7 +75,6 @@ func (x *exchange) captureBody(req *Request, res *Result, now, deadline time.Tim
 	if length := x.head.length; length >= 0 && length < int64(limit) {
 		limit = int(length)
 	}
-	x.src.left = chunkOverhead*limit + framingBytes
 	// Keeping one byte too many shows that the body continues.
 	first := min(limit, unreservedBytes)
 	if whole, _ = x.drain(res, first+1, first); !whole && first < min(limit, len(res.Body)) {
@@ -91,7 +88,7 @@ func (x *exchange) captureBody(req *Request, res *Result, now, deadline time.Tim
 	res.BodyDuration = time.Since(now)
 	res.Response = &Response{
 		Header: x.head.captured, HeaderTruncated: x.head.capturedBytes > maxCapturedHeaderBytes,
-		Body: body[:min(len(body), limit)], BodyTruncated: !whole || len(body) > limit, BodyDuration: res.BodyDuration,
+		Body: body[:min(len(body), limit)], BodyTruncated: !whole || len(body) > limit,
 	}
 	x.head.captured, res.Body = nil, nil
 	if kept := keptBytes(req, res); kept > 0 {

@@ -141,9 +141,6 @@ func (x *exchange) readBodyAfter(t *Transport, c *conn, req *Request, res *Resul
 	if res.Outcome == Delivered && u.inProgress() {
 		return x.readBodyDuring(t, c, req, res, u, now, deadline)
 	}
-	if x.mayEndAtStop(req, res) {
-		req.Interrupt.beginStream()
-	}
 	whole = x.readBody(c, req, res, now, deadline, t.options.BodyDuration)
 	if !whole && res.Outcome == Delivered && u.large() {
 		c.readWithin(t.options.BodyDuration, now, deadline)
@@ -158,9 +155,7 @@ func (x *exchange) readBodyDuring(t *Transport, c *conn, req *Request, res *Resu
 	defer writing.Wait()
 	writing.Go(func() {
 		c.socket.awaitWrite(u.ended, t.stallTime, deadline)
-		if x.mayEndAtStop(req, res) {
-			req.Interrupt.beginStream() // ending it earlier would cut off the request
-		} else if !x.head.isCaptured() {
+		if !x.isStream(req, res) && !x.head.isCaptured() {
 			c.readWithin(t.options.BodyDuration, time.Now(), deadline)
 		}
 	})

@@ -38,8 +38,7 @@ type exchange struct {
 	head responseHead
 	body responseBody
 
-	bodyBytes int   // read by drain
-	bodyErr   error // of drain's last read; io.EOF at the end of the body
+	bodyErr error // of drain's last read; io.EOF at the end of the body
 
 	responded bool      // a byte of the response has arrived
 	firstByte time.Time // when that was
@@ -55,7 +54,7 @@ var readers = sync.Pool{New: func() any {
 
 // release clears x and returns it to its pool.
 func (x *exchange) release() {
-	x.body, x.bodyBytes, x.bodyErr, x.responded = responseBody{}, 0, nil, false
+	x.body, x.bodyErr, x.responded = responseBody{}, nil, false
 	if x.br != nil {
 		x.br.Reset(nil)
 		readers.Put(x.br)
@@ -75,6 +74,8 @@ type source struct {
 	first []byte
 	left  int // bytes that may still be read
 	err   error
+
+	streamTimer *time.Timer // Request.StreamTimer, until the first read from conn starts it
 }
 
 var errResponseTooLong = errors.New("transport: response is too long")
@@ -87,6 +88,10 @@ func (s *source) Read(p []byte) (int, error) {
 	}
 	if s.left <= 0 {
 		return 0, errResponseTooLong
+	}
+	if s.streamTimer != nil {
+		s.streamTimer.Reset(slowStream)
+		s.streamTimer = nil
 	}
 	n, err := s.conn.Read(p[:min(len(p), s.left)])
 	s.left -= n
@@ -190,6 +195,9 @@ func (x *exchange) receive(t *Transport, c *conn, req *Request, res *Result, u u
 		return false, f
 	}
 	whole := x.readBodyAfter(t, c, req, res, u, now, deadline)
+	if !whole && x.isStream(req, res) {
+		return false, x.streamFault(deadline)
+	}
 	return whole && x.reusable() && u.mayKeepAfter(res.Status), nil
 }
 
@@ -259,13 +267,14 @@ func (x *exchange) readHead(req *Request) *fault {
 
 // readBody reads the response body up to maxBodyBytes, the deadline and bodyTime, and
 // reports whether it reached the end, so that the connection can be used again. It
-// keeps the beginning as keptBytes decides. The outcome does not depend on it.
+// keeps the beginning as keptBytes decides. The outcome depends only on the end of a stream.
 func (x *exchange) readBody(c *conn, req *Request, res *Result, now, deadline time.Time, bodyTime time.Duration) (whole bool) {
 	x.body = x.head.body(x.br)
 	if x.isStream(req, res) {
-		return x.readStream(req, res, now, deadline)
+		return x.readStream(c, req, res, now, deadline)
 	}
 	if x.head.isCaptured() {
+		x.src.left = chunkOverhead*req.Capture.MaxBytes + framingBytes
 		return x.captureBody(req, res, now, deadline)
 	}
 	kept := keptBytes(req, res)
@@ -280,6 +289,11 @@ func (x *exchange) readBody(c *conn, req *Request, res *Result, now, deadline ti
 		c.readWithin(bodyTime, now, deadline)
 	}
 	x.src.left = maxBodyBytes + framingBytes
+	return x.keepBody(res, kept, limit)
+}
+
+// keepBody is drain, and then converts the kept bytes for the result.
+func (x *exchange) keepBody(res *Result, kept, limit int) (whole bool) {
 	whole, total := x.drain(res, kept, limit)
 	if kept > 0 {
 		res.BodyTruncated = !whole || total > len(res.Body)
@@ -306,7 +320,7 @@ func (x *exchange) drain(res *Result, kept, limit int) (whole bool, total int) {
 	for {
 		n, err := x.body.Read(buf[:min(len(buf), limit-total+1)])
 		total += n
-		x.bodyBytes, x.bodyErr = x.bodyBytes+n, err
+		x.bodyErr = err
 		if space := kept - len(res.Body); n > 0 && space > 0 {
 			res.Body = append(res.Body, buf[:min(n, space)]...)
 		}

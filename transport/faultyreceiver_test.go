@@ -240,6 +240,7 @@ func (a *faultyReceiver) visit(t *testing.T, tr *Transport, ca *authority, confi
 		handler = ca.secure(config, func(c *tls.Conn) { serve(c) })
 	}
 	req := to(receiver(t, handler), "POST", "/hooks", `{"a":1}`)
+	req.Job = false // so the status decides; see streamEnds for jobs
 	if a.body > 0 {
 		req.Body = make([]byte, a.body)
 	}

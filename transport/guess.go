@@ -50,5 +50,5 @@ func mayLackHTTP1(f *fault, status int) bool {
 	case http.StatusBadRequest, http.StatusForbidden, http.StatusMisdirectedRequest, http.StatusUpgradeRequired, http.StatusHTTPVersionNotSupported:
 		return true
 	}
-	return f != nil
+	return f != nil && status/100 != 2 // a 2xx with a fault is a stream that was cut off
 }

@@ -20,7 +20,7 @@ var longKeepAlive = net.KeepAliveConfig{Enable: true, Idle: time.Minute, Interva
 // setupDeadline returns when a connection that is begun at began must be ready.
 func (r *Request) setupDeadline(res *Result, began time.Time) time.Time {
 	deadline := r.deadline(res)
-	if limit := began.Add(maxSetupTime); r.Timeout > longTimeout && r.profile().mayBeJob && limit.Before(deadline) {
+	if limit := began.Add(maxSetupTime); r.Timeout > longTimeout && r.Job && limit.Before(deadline) {
 		return limit
 	}
 	return deadline
@@ -39,33 +39,16 @@ func (c *conn) keepAliveFor(req *Request) {
 type Interrupt struct {
 	mu      sync.Mutex
 	fired   bool
-	warning string // for the stream that firing has cut off
-	conn    *conn  // nil outside an exchange
-	streams bool   // the attempt has sent its request, and reads a stream
+	conn    *conn // nil outside an exchange
 	closing sync.WaitGroup
 }
 
-// Fire ends the attempt with a Local timeout, unless it has its response. It does not wait. An attempt
+// Fire ends the attempt with a Local timeout, unless its outcome is known. It does not wait. An attempt
 // that is still connecting ends when it has connected.
 func (i *Interrupt) Fire() {
 	i.mu.Lock()
 	defer i.mu.Unlock()
-	i.fire(warnStreamEvicted)
-}
-
-// EndStream is Fire, but only for an attempt that reads the streamed body of a 2xx without capturing
-// it. That attempt stays delivered, and gets a Result.Warning.
-func (i *Interrupt) EndStream() {
-	i.mu.Lock()
-	defer i.mu.Unlock()
-	if i.streams && !i.fired {
-		i.fire(warnStreamStopped)
-	}
-}
-
-// fire closes the attempt's connection. i.mu must be held.
-func (i *Interrupt) fire(warning string) {
-	i.fired, i.warning = true, warning
+	i.fired = true
 	if i.conn != nil {
 		i.closing.Go(i.conn.abort) // closing waits for the connection's reader
 	}
@@ -75,7 +58,7 @@ func (i *Interrupt) fire(warning string) {
 func (i *Interrupt) Reset() {
 	i.mu.Lock()
 	defer i.mu.Unlock()
-	i.fired, i.warning = false, ""
+	i.fired = false
 }
 
 // attach makes Fire close c, and reports whether the attempt may continue. i may be nil.
@@ -91,33 +74,13 @@ func (i *Interrupt) attach(c *conn) bool {
 	return !i.fired
 }
 
-// beginStream lets EndStream end the attempt, until detach. i may be nil.
-func (i *Interrupt) beginStream() {
-	if i == nil {
-		return
-	}
-	i.mu.Lock()
-	defer i.mu.Unlock()
-	i.streams = true
-}
-
-// streamWarning returns the Result.Warning of a stream that i has ended, or "". i may be nil.
-func (i *Interrupt) streamWarning() string {
-	if i == nil {
-		return ""
-	}
-	i.mu.Lock()
-	defer i.mu.Unlock()
-	return i.warning
-}
-
 // detach undoes attach, and reports whether the connection was closed.
 func (i *Interrupt) detach() (fired bool) {
 	if i == nil {
 		return false
 	}
 	i.mu.Lock()
-	fired, i.conn, i.streams = i.fired, nil, false
+	fired, i.conn = i.fired, nil
 	i.mu.Unlock()
 	if fired {
 		i.closing.Wait()

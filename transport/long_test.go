@@ -43,7 +43,7 @@ func TestInterruptEndsTheWaitAndSparesTheNextAttempt(t *testing.T) {
 func TestLongTimeoutLeavesSetupShort(t *testing.T) {
 	res := Result{Started: time.Unix(100, 0)}
 	for timeout, want := range map[time.Duration]time.Duration{time.Second: time.Second, longTimeout: longTimeout, 2 * time.Hour: maxSetupTime} {
-		req := Request{Timeout: timeout}
+		req := Request{Timeout: timeout, Job: true}
 		if got := req.setupDeadline(&res, res.Started).Sub(res.Started); got != want {
 			t.Errorf("with a timeout of %v, connecting may take %v, want %v", timeout, got, want)
 		}

@@ -342,7 +342,7 @@ func TestOptionsAreValidated(t *testing.T) {
 	}
 }
 
-// Endless chunk framing or trailers hit a size limit before the timeout.
+// Endless chunk framing or trailers hit a size limit before the timeout, except in a job's stream.
 func TestFramingIsBounded(t *testing.T) {
 	tr := open(t, func(o *Options) { o.BodyDuration = time.Minute })
 	chunked := ok200 + "Transfer-Encoding: chunked\r\n\r\n"
@@ -356,6 +356,7 @@ func TestFramingIsBounded(t *testing.T) {
 			serve(c)
 		})
 		req := to(addr, "POST", "/", "{}")
+		req.Job = false
 		res := do(tr, req)
 		if took := time.Since(res.Started); res.Outcome != Delivered || took >= req.Timeout {
 			t.Errorf("%s: %s after %v", name, res.Error(), took)

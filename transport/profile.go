@@ -22,7 +22,6 @@ type profile struct {
 	neverRejects  bool // as Request.NeverReject
 	resendsAlways bool // also if the connection was new or was refused, as in Svix
 	keepsSuccess  bool // the result has the body of any response, up to maxMessageKeptBytes
-	mayBeJob      bool // a long timeout is for the response, and not for the connection
 }
 
 var (
@@ -36,8 +35,7 @@ var (
 		withholds: func(req *Request, name string) bool { // a sender may sign for itself
 			return len(req.Secrets) > 0 && weburl.IsSignatureHeader(name)
 		},
-		obey:     func(*responseHead, *Result, time.Time) {},
-		mayBeJob: true,
+		obey: func(*responseHead, *Result, time.Time) {},
 	}
 	messageProfile = profile{
 		sign: func(b []byte, req *Request, _ *signers, now time.Time) []byte {
@@ -60,7 +58,7 @@ var (
 				obeyQStash(res, now)
 			}
 		},
-		neverRejects: true, mayBeJob: true,
+		neverRejects: true,
 	}
 )
 

@@ -109,7 +109,7 @@ func receiverOn(t testing.TB, ln net.Listener, serve func(net.Conn)) netip.AddrP
 func to(addr netip.AddrPort, method, uri, body string) *Request {
 	return &Request{
 		Scheme: "http", Host: addr.Addr().String(), Port: addr.Port(), URI: uri,
-		Method: method, Body: []byte(body), Timeout: patience,
+		Method: method, Body: []byte(body), Timeout: patience, Job: true,
 		DeliveryID: "hr_test", Attempt: 1,
 	}
 }
@@ -165,7 +165,7 @@ func always(response string) func(*http.Request, string) string {
 }
 
 // timeouts lists the faults of a timeout in the order of an attempt's phases.
-var timeouts = []*fault{faultTimeoutDNS, faultTimeoutConnect, faultTimeoutTLS, faultTimeoutWrite, faultTimeoutRead}
+var timeouts = []*fault{faultTimeoutDNS, faultTimeoutConnect, faultTimeoutTLS, faultTimeoutWrite, faultTimeoutRead, faultTimeoutStream}
 
 // timeOut makes an attempt to a peer that hangs in the phase of want, and checks that req's timeout
 // ends it. The time to reach that phase depends on the machine, so the timeout doubles for as long

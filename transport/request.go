@@ -30,8 +30,14 @@ type Request struct {
 	Restore func() bool
 
 	// Timeout runs from the start of the attempt, DNS included, to the end
-	// of the response head. Zero or less: 10 s.
+	// of the response head, or of a Job's stream. Zero or less: 10 s.
 	Timeout time.Duration
+	// Job means that the receiver may work for as long as Timeout, also after it has responded with
+	// 2xx. A body without a length is then a stream, which must end properly; see stream.go.
+	Job bool
+	// StreamTimer, if set, is made to fire when a stream has lasted for a second. It is stopped at the
+	// stream's end, and not started for a body that arrives with its head.
+	StreamTimer *time.Timer
 	// Interrupt, if set, can end the attempt earlier.
 	Interrupt *Interrupt
 

@@ -12,7 +12,7 @@ func benchRequest(bodyBytes int, secrets ...string) *Request {
 	return &Request{
 		Scheme: "https", Host: "hooks.example.com", Port: 443, URI: "/v1/orders", Method: "POST",
 		Headers: []Header{{"X-Event", "order.paid"}, {"X-Tenant", "t_4711"}, {"Content-Type", "application/json"}},
-		Body:    []byte(strings.Repeat("b", bodyBytes)), Timeout: 10 * time.Second,
+		Body:    []byte(strings.Repeat("b", bodyBytes)), Timeout: 10 * time.Second, Job: true,
 		DeliveryID: "hr_06ar4hzvm8x5k2q9c7t1n0w3de", Attempt: 1, IdempotencyKey: "ord_123-paid", Secrets: secrets,
 	}
 }

@@ -11,7 +11,7 @@ type Outcome uint8
 const (
 	// Failed may be tried again.
 	Failed Outcome = iota
-	// Delivered is final: a 2xx.
+	// Delivered is final: a 2xx, whose stream has ended properly if it has one.
 	Delivered
 	// Rejected is final: the target refused the delivery, or its address is blocked.
 	Rejected
@@ -61,7 +61,7 @@ type Timing struct {
 // Result is how an attempt ended.
 type Result struct {
 	Outcome Outcome
-	Status  int    // final HTTP status; 0 if there was no response
+	Status  int    // final HTTP status; 0 if there was no response, or its stream was cut off
 	Code    Code   // "" when delivered
 	Local   bool   // the failure has a local cause, such as running out of sockets
 	Detail  string // human-readable; contains no peer data except names from a refused certificate and a proxy's reason
@@ -113,9 +113,6 @@ type Result struct {
 	// BodyDuration is how long a captured or streamed body took after Latency. Otherwise it is 0.
 	BodyDuration time.Duration
 
-	// Warning says why the streamed body of a 2xx was not read to its end.
-	Warning string
-
 	RetryAfter    time.Duration // at most 12 h, or a day with Request.QStash; only with HasRetryAfter
 	HasRetryAfter bool
 
@@ -152,7 +149,8 @@ func (f *fault) Error() string { return "transport: " + string(f.code) + ": " + 
 
 // isRequestTimeout reports whether the request's own timeout is the cause.
 func (f *fault) isRequestTimeout() bool {
-	return f == faultTimeoutDNS || f == faultTimeoutConnect || f == faultTimeoutTLS || f == faultTimeoutWrite || f == faultTimeoutRead
+	return f == faultTimeoutDNS || f == faultTimeoutConnect || f == faultTimeoutTLS ||
+		f == faultTimeoutWrite || f == faultTimeoutRead || f == faultTimeoutStream
 }
 
 func (f *fault) isLocal() bool {
@@ -168,6 +166,7 @@ var (
 	faultTimeoutTLS     = &fault{CodeTimeout, "no TLS session within the timeout"}
 	faultTimeoutWrite   = &fault{CodeTimeout, "the target did not take the request within the timeout"}
 	faultTimeoutRead    = &fault{CodeTimeout, "no response within the timeout"}
+	faultTimeoutStream  = &fault{CodeTimeout, "the target began a 2xx response, but did not end it within the timeout"}
 	faultInterrupted    = &fault{CodeTimeout, "the server stopped waiting, because too many slow jobs are running"}
 	faultRefused        = &fault{CodeConnectionRefused, "the target refused the connection"}
 	faultUnreachable    = &fault{CodeConnectionRefused, "the target's network or host cannot be reached"}
@@ -180,6 +179,8 @@ var (
 	faultReset          = &fault{CodeConnectionReset, "the target closed the connection before its response"}
 	faultResetInHead    = &fault{CodeConnectionReset, "the target closed the connection inside its response"}
 	faultResetInRequest = &fault{CodeConnectionReset, "the target closed the connection while the request was sent"}
+	faultResetInStream  = &fault{CodeConnectionReset, "the target began a 2xx response, but the connection ended before the response did"}
+	faultStreamAborted  = &fault{CodeConnectionReset, "the target began a 2xx response, but reset its HTTP/2 stream before the end"}
 	faultUnsolicited    = &fault{CodeConnectionReset, "the connection carried a response to no request"}
 	faultSilent         = &fault{CodeConnectionReset, "the target acknowledged nothing of the request on a keep-alive connection"}
 	faultUnprocessed    = &fault{CodeConnectionReset, "the target refused the HTTP/2 stream without processing it"}
@@ -192,6 +193,7 @@ var (
 	faultStatusLine     = &fault{CodeInvalidResponse, "the response has no valid status line"}
 	faultHead           = &fault{CodeInvalidResponse, "the response head cannot be read"}
 	faultHeadTooLarge   = &fault{CodeInvalidResponse, "the response head is larger than 64 KiB"}
+	faultChunk          = &fault{CodeInvalidResponse, "the target began a 2xx response, but sent a malformed chunk"}
 	faultHTTP2          = &fault{CodeInvalidResponse, "the response is HTTP/2, which the target did not select in a TLS handshake"}
 	faultHTTP2Head      = &fault{CodeInvalidResponse, "the head of the HTTP/2 response is too large or malformed"}
 	faultInterim        = &fault{CodeInvalidResponse, "the response is informational only"}

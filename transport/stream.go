@@ -1,63 +1,53 @@
 package transport
 
 import (
-	"io"
+	"bufio"
+	"math"
 	"time"
 )
 
 // A stream is the body of a job's 2xx that has no Content-Length. The job may print it while it
 // works, and many frameworks end a job when the client disconnects. So a stream is read to its end,
-// within the attempt's timeout. The status still decides the outcome.
+// within the attempt's timeout. A stream that does not end properly fails its attempt.
 
 const (
-	maxStreamBytes     = 16 << 20
-	maxStreamWireBytes = 2 * maxStreamBytes // with the framing of chunks
-)
+	// slowStream is the time after which Request.StreamTimer fires.
+	slowStream = time.Second
 
-// The values of Result.Warning.
-const (
-	streamWasCut = "the response body was cut off, so the job may be unfinished: "
-
-	warnStreamTimeout = streamWasCut + "the attempt's timeout passed; raise it, or let the receiver end its response"
-	warnStreamTooLong = streamWasCut + "it has more than 16 MiB; let the job print less"
-	warnStreamBroken  = streamWasCut + "the connection broke; check the receiver's log"
-	warnStreamEvicted = streamWasCut + "too many slow jobs were running"
-	warnStreamStopped = streamWasCut + "the server was stopped, or has transferred its leadership"
+	// maxStreamBytes leaves a stream unbounded but for its timeout. drain adds 1 to it.
+	maxStreamBytes = math.MaxInt - 1
 )
 
 // isStream reports whether the body of the present response is a stream.
 func (x *exchange) isStream(req *Request, res *Result) bool {
-	return x.head.openEnded && res.Outcome == Delivered && req.profile().mayBeJob
+	return x.head.openEnded && res.Outcome == Delivered && req.Job
 }
 
-// mayEndAtStop reports whether Interrupt.EndStream may end the present response. A captured stream
-// is repeated instead, because its callback would report a part of the result as a success.
-func (x *exchange) mayEndAtStop(req *Request, res *Result) bool {
-	return x.isStream(req, res) && !x.head.isCaptured()
-}
-
-// readStream is readBody for a stream, whose head ended at now. It keeps only what req.Capture asks for.
-func (x *exchange) readStream(req *Request, res *Result, now, deadline time.Time) (whole bool) {
-	if x.head.isCaptured() {
-		x.captureBody(req, res, now, deadline)
+// readStream is readBody for a stream, whose head ended at now. It discards what the result does not keep.
+func (x *exchange) readStream(c *conn, req *Request, res *Result, now, deadline time.Time) (whole bool) {
+	if req.StreamTimer != nil {
+		defer req.StreamTimer.Stop()
 	}
-	if x.bodyErr == nil {
-		x.src.left = maxStreamWireBytes
-		x.drain(res, 0, max(maxStreamBytes-x.bodyBytes, 0))
+	x.src.left, x.src.streamTimer = maxStreamBytes, req.StreamTimer
+	x.body.endsWithConn = !x.head.chunked && c.http2 == nil
+	if !x.head.isCaptured() {
+		whole = x.keepBody(res, keptBytes(req, res), maxStreamBytes)
+	} else if whole = x.captureBody(req, res, now, deadline); x.bodyErr == nil {
+		whole, _ = x.drain(res, 0, maxStreamBytes)
 	}
 	res.BodyDuration = time.Since(now)
-	if x.bodyErr == io.EOF {
-		return true
+	return whole
+}
+
+// streamFault returns why a stream was not read to its end.
+func (x *exchange) streamFault(deadline time.Time) *fault {
+	switch {
+	case x.bodyErr == errChunk, x.bodyErr == bufio.ErrBufferFull:
+		return faultChunk
+	case isStreamError(x.bodyErr):
+		return faultStreamAborted
+	case time.Now().Before(deadline):
+		return faultResetInStream
 	}
-	switch interruption := req.Interrupt.streamWarning(); {
-	case interruption != "":
-		res.Warning = interruption
-	case x.bodyErr == nil, x.bodyErr == errResponseTooLong:
-		res.Warning = warnStreamTooLong
-	case now.Add(res.BodyDuration).Before(deadline):
-		res.Warning = warnStreamBroken
-	default:
-		res.Warning = warnStreamTimeout
-	}
-	return false
+	return faultTimeoutStream
 }

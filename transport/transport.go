@@ -118,6 +118,9 @@ func (t *Transport) Do(req *Request, res *Result) {
 	if f == nil {
 		return
 	}
+	if res.Outcome == Delivered { // a 2xx in the record of a cut-off stream would pass for a success
+		res.forgetResponse()
+	}
 	res.Latency = time.Since(res.Started)
 	if cause := t.outageBehind(f, req, res); cause != nil {
 		f, res.Outage = cause, cause.outage()

@@ -23,9 +23,10 @@ import (
 type Attempt struct {
 	// The attempt's number, starting at 1 and continuing across replays.
 	Number int `json:"attempt" schema:"minimum: 1, maximum: 65536"`
-	// `delivered`: the target responded with 2xx. `failed`: a retryable failure. `rejected`: a permanent failure.
+	// `delivered`: the target responded with 2xx. `failed`: a retryable failure, such as a streamed 2xx that was cut off.
+	// `rejected`: a permanent failure.
 	Outcome string `json:"outcome" schema:"enum: [delivered, failed, rejected]"`
-	// HTTP status of the response; null if there was no response.
+	// HTTP status of the response; null if there was no response, or if a job's streamed 2xx was cut off.
 	HTTPStatus *int `json:"http_status" schema:"minimum: 1, maximum: 999"`
 	// Time until the end of the response headers, or until the failure
 	Latency int64 `json:"latency_ms" schema:"minimum: 0"`

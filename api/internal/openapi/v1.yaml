@@ -512,7 +512,7 @@ components:
     Status:
       type: string
       enum: [queued, retrying, delivered, rejected, dead_letter, canceled]
-      description: '`queued`: no attempt has finished yet. `retrying`: more attempts will follow. `delivered`: the target responded with 2xx. `rejected`: the target refused the delivery, which is now in the dead-letter queue. `dead_letter`: the delivery ran out of attempts or expired. `canceled`: the account canceled it.'
+      description: '`queued`: no attempt has finished yet. `retrying`: more attempts will follow. `delivered`: the target responded with 2xx, and ended its response if it streamed one. `rejected`: the target refused the delivery, which is now in the dead-letter queue. `dead_letter`: the delivery ran out of attempts or expired. `canceled`: the account canceled it.'
       examples: [delivered]
     Policy:
       type: object
@@ -523,7 +523,7 @@ components:
         base_delay_ms: {type: integer, description: 'The first retry delay, 100 to 60000; other values are clamped. Default: 1000.'}
         max_delay_ms: {type: integer, description: 'The longest retry delay, 1000 to 43200000 (12 h); other values are clamped. Default: 3600000.'}
         jitter: {type: string, enum: [full, none], description: 'full: wait a random time up to the delay; none: wait exactly the delay. Default: full.'}
-        timeout_ms: {type: integer, description: "Time limit of each attempt, up to the end of the response headers, from 1000 to 30000, in a schedule to 900000, or to the server's --max-timeout; other values are clamped. Default: 10000."}
+        timeout_ms: {type: integer, description: "Time limit of each attempt, up to the end of the response headers or of a streamed 2xx, from 1000 to 30000, in a schedule to 900000, or to the server's --max-timeout; other values are clamped. Default: 10000."}
         respect_retry_after: {type: boolean, description: "Whether a target's Retry-After header replaces the delay. Default: true."}
         retry_on: {type: array, description: '4xx statuses to retry instead of rejecting the delivery. 3xx, 408, 429 and 5xx are always retried. Default: none.', items: {type: integer, minimum: 300, maximum: 599}}
       examples: [{max_attempts: 10, backoff: exponential, base_delay_ms: 1000, max_delay_ms: 3600000, jitter: full, timeout_ms: 10000, respect_retry_after: true, retry_on: [409, 423]}]
@@ -618,7 +618,7 @@ components:
       examples: [{type: delivery.retrying, queue_id: hr_06k3v9d0g1h2j3k4m5n6p7q8r8, status: retrying, target: https://your-app.com/render, method: POST, created_at: '2026-06-10T14:22:10Z', idempotency_key: job_7, labels: [videos], metadata: {job: 7}, queue: renders, schedule_id: nightly, attempt: 1, max_attempts: 5, outcome: failed, error: 'http_status: 503 Service Unavailable', latency_ms: 84, ended_at: '2026-06-10T14:22:11Z', next_attempt_at: '2026-06-10T14:22:12Z', response: {status: 503, headers: {}, body: busy, body_truncated: false}}]
     CallbackResponse:
       type: object
-      description: The response to a reported attempt; absent if there was none.
+      description: The response to a reported attempt; absent if there was none, or if a streamed 2xx was cut off.
       required: [status, headers, body, body_truncated]
       properties:
         status: {type: integer, minimum: 1, maximum: 999, description: HTTP status}

@@ -267,6 +267,16 @@ test("a bulk replay has a dry count, a rate and progress, and can be canceled", 
   await checkView(page, "console-delivery-no-response");
 });
 
+test("a job that was cut off shows its cause, and no 200", async (t) => {
+  const account = await createAccount(server);
+  const receiver = await startReceiver(() => ({ body: "step 8 of 20", cutOff: true }));
+  const id = await account.send("dead_letter", receiver.url, ONCE);
+  const page = await openConsole(t, server, account.key, `/deliveries/${id}`);
+  await see(page, "Incomplete response");
+  await see(page, "the target began a 2xx response, but the connection ended");
+  assert.equal(await page.getByText("HTTP 200").count(), 0);
+});
+
 test("a replay of messages is listed among the jobs", async (t) => {
   const { api, key } = await createAccount(server);
   const app = `/api/v1/app/${(await api("POST", "/api/v1/app", { name: "Shop" })).id}`;

@@ -24,7 +24,7 @@ type attemptJSON struct {
 	statusJSON
 	// 0: by the schedule. 1: on request, such as a resend.
 	Trigger int `json:"triggerType" schema:"enum: [0, 1]"`
-	// The HTTP status, or 0 if there was no response
+	// The HTTP status, or 0 if there was no response, or if the streamed 2xx of an inbox's handler was cut off
 	HTTPStatus int `json:"responseStatusCode" schema:"minimum: 0, maximum: 999"`
 	// How long it took
 	Duration int64 `json:"responseDurationMs" schema:"minimum: 0"`

@@ -52,9 +52,6 @@ func (w *attempter) classify(made *delivery.Attempt) {
 		w.ended.Took += w.script.took
 	}
 	w.ended.Took += res.BodyDuration // it has kept its slot
-	if res.Warning != "" {
-		w.warnings = append(w.warnings, res.Warning)
-	}
 	o.Core.Metrics.ObserveAttempt(made, res.Connected)
 	switch {
 	case made.Outcome == delivery.OutcomeDelivered:
@@ -90,11 +87,10 @@ func (w *attempter) timeoutAdvice() string {
 	if len(w.result.Tried) > 0 {
 		return "check that the receiver's machine is running, and that no firewall drops the connection"
 	}
-	advice := w.profile.RaiseTimeout(&w.record)
 	if app := w.route.app; app != nil && !app.IsCustomer() {
-		advice += ", or have the operator raise --svix-timeout"
+		return "finish the response before doing slow work, or have the operator raise --svix-timeout"
 	}
-	return advice
+	return w.profile.RaiseTimeout(&w.record)
 }
 
 // verdict converts the result of an attempt into feedback about its destination.

@@ -63,7 +63,8 @@ func (w *attempter) resolveMessage(now time.Time) error {
 	req.Headers, req.Credentials, req.Restricted = appendHeaders(req.Headers, ep), true, w.opts.Catalog.IsRestricted(app, ep)
 	req.MessageID = fanout.MessagePrefix.Format(fanout.IDOf(part.ID))
 	req.Test = part.Test
-	req.NeverReject = true // the schedule retries every failure
+	req.Job = app.Inbox != nil && !ep.ByCustomer // the account's own handler
+	req.NeverReject = true                       // the schedule retries every failure
 	return err
 }
 

@@ -1,8 +1,6 @@
 package dispatch
 
 import (
-	"time"
-
 	"github.com/harepost/harepost/scheduler"
 )
 
@@ -32,24 +30,6 @@ func (d *Dispatcher) endEvicted() {
 		if evicted[w.next.Item.ID] {
 			w.fireInterrupt()
 		}
-	}
-}
-
-// maxRecordTime is how much of a wait for the running attempts is set aside to record the streams.
-const maxRecordTime = time.Second
-
-// EndStreamsInTime ends the streamed responses, if the wait from began to deadline is nearly over.
-// Their jobs are then recorded as delivered, and do not run again. It must be called throughout the
-// wait, because a stream may begin late.
-func (d *Dispatcher) EndStreamsInTime(began, deadline time.Time) {
-	if time.Until(deadline) > min(deadline.Sub(began)/4, maxRecordTime) {
-		return
-	}
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	for w := range d.workers {
-		w.interrupted = true
-		w.interrupt.EndStream()
 	}
 }
 

@@ -48,7 +48,7 @@ func (w *attempter) resolveSend() (err error) {
 		// The API has checked the address of this account's other sends.
 		req.OperatorURL = rec.Target.Host == events.Host && rec.Target.Port == events.Port
 	}
-	req.IdempotencyKey = rec.IdempotencyKey
+	req.Job, req.IdempotencyKey = true, rec.IdempotencyKey
 	req.ScheduleID, req.PlannedAt = rec.ScheduleID, rec.PlannedAt
 	req.RetryOn = rec.Policy.RetryOn.Append(req.RetryOn)
 	if w.profile.Signer == profile.QStashKeys {

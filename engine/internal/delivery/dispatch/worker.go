@@ -19,7 +19,7 @@ type worker struct {
 	now  time.Time // when next was assigned
 	page scheduler.PageRequest
 
-	interrupted bool // interrupt may have fired; guarded by Dispatcher.mu
+	interrupted bool // interrupt has fired; guarded by Dispatcher.mu
 }
 
 // An action is a worker's next step.

@@ -76,7 +76,8 @@ function responsePane(attempt) {
     return pane("Response", h("p", {}, "The endpoint's script canceled this request, so nothing was sent. No retry follows."));
   }
   if (!status) {
-    return pane(wasSent(attempt) ? "No response" : "Nothing was sent",
+    const title = attempt.timing?.firstByteMs ? "Incomplete response" : "No response";
+    return pane(wasSent(attempt) ? title : "Nothing was sent",
       codeBlock("Error", message || cause),
       remedies[cause] && h("p", {}, remedies[cause], " ", attempt.remedyLink));
   }

@@ -7,7 +7,7 @@ import { until } from "./wait.js";
 
 /**
  * @typedef {{method: string, path: string, headers: object, bytes: Buffer, body: string, client?: string}} Received
- * @typedef {{status?: number, headers?: Record<string, string>, body?: string}} Reply
+ * @typedef {{status?: number, headers?: Record<string, string>, body?: string, cutOff?: boolean}} Reply
  */
 
 /**
@@ -38,7 +38,9 @@ export async function startReceiver(respond = () => ({}), tls = undefined) {
       const request = { method, path, headers, bytes, body: bytes.toString(), client };
       receiver.requests.push(request);
       const reply = await receiver.respond(request);
-      response.writeHead(reply.status ?? 200, reply.headers).end(reply.body);
+      response.writeHead(reply.status ?? 200, reply.headers);
+      if (reply.cutOff) response.write(reply.body, () => response.destroy());
+      else response.end(reply.body);
     });
   });
   await once(server.listen(0, "127.0.0.1"), "listening");
