@@ -15,8 +15,9 @@ type Capture struct {
 	MaxBytes     int  // of the body
 	OnlyFailures bool // a 2xx is not captured
 
-	// Reserve, if set, is called before more than 16 KiB of a body are kept, from any goroutine. It
-	// may wait until the deadline for that many bytes of memory. False truncates the body.
+	// Reserve, if set, is called before more than 16 KiB of a body are kept, from any goroutine, and
+	// again each time that a body of unknown length doubles. It may wait for that many further bytes of
+	// memory, but the body must still be read by the deadline. False truncates the body.
 	Reserve func(bytes int, deadline time.Time) bool
 }
 
@@ -76,13 +77,19 @@ func (x *exchange) captureBody(req *Request, res *Result, now, deadline time.Tim
 		limit = int(length)
 	}
 	// Keeping one byte too many shows that the body continues.
-	first := min(limit, unreservedBytes)
-	if whole, _ = x.drain(res, first+1, first); !whole && first < min(limit, len(res.Body)) {
-		if c.Reserve == nil || c.Reserve(limit, deadline) {
-			whole, _ = x.drain(res, limit+1, limit-len(res.Body))
-		} else {
-			limit = first
+	space := min(limit, unreservedBytes)
+	whole, _ = x.drain(res, space+1, space)
+	for reserved := 0; !whole && space < min(limit, len(res.Body)); reserved = space {
+		next := limit
+		if x.head.length < 0 { // a job may hold its memory for hours, and most print little
+			next = min(2*space, limit)
 		}
+		if c.Reserve != nil && !c.Reserve(next-reserved, deadline) {
+			limit = space
+			break
+		}
+		space = next
+		whole, _ = x.drain(res, space+1, space-len(res.Body))
 	}
 	body := res.Body
 	res.BodyDuration = time.Since(now)

@@ -17,23 +17,27 @@ func TestCaptureKeepsTheResponseUpToItsBound(t *testing.T) {
 	}
 	for name, c := range map[string]struct {
 		response         string
-		noMemory         bool
+		memory           int // 0: any amount
 		kept, reserved   int
 		truncated, fails bool
 	}{
 		"empty":             {response: reply(200, "")},
-		"small":             {response: reply(200, body(unreservedBytes)), noMemory: true, kept: unreservedBytes},
+		"small":             {response: reply(200, body(unreservedBytes)), memory: 1, kept: unreservedBytes},
 		"one more":          {response: reply(200, body(unreservedBytes+1)), kept: unreservedBytes + 1, reserved: unreservedBytes + 1},
 		"at the bound":      {response: reply(200, body(bound)), kept: bound, reserved: bound},
 		"too long":          {response: reply(200, body(bound+1)), kept: bound, reserved: bound, truncated: true},
 		"chunked":           {response: chunked(bound), kept: bound, reserved: bound},
+		"chunked, 20 KB":    {response: chunked(20_000), kept: 20_000, reserved: 32 << 10},
+		"chunked, one step": {response: chunked(32 << 10), kept: 32 << 10, reserved: 32 << 10},
+		"chunked, two":      {response: chunked(32<<10 + 1), kept: 32<<10 + 1, reserved: 64 << 10},
+		"chunked, refused":  {response: chunked(bound), memory: 40_000, kept: 32 << 10, reserved: 64 << 10, truncated: true},
 		"chunked, too long": {response: chunked(bound + 1), kept: bound, reserved: bound, truncated: true},
-		"no memory":         {response: reply(200, body(50_000)), noMemory: true, kept: unreservedBytes, reserved: 50_000, truncated: true},
+		"no memory":         {response: reply(200, body(50_000)), memory: 1, kept: unreservedBytes, reserved: 50_000, truncated: true},
 		"failure":           {response: reply(500, body(50_000)), kept: 50_000, reserved: 50_000, fails: true},
 	} {
 		req, reserved := to(receiver(t, responding(always(c.response))), "POST", "/", "{}"), 0
 		req.Timeout = time.Minute
-		req.Capture = &Capture{MaxBytes: bound, Reserve: func(n int, _ time.Time) bool { reserved += n; return !c.noMemory }}
+		req.Capture = &Capture{MaxBytes: bound, Reserve: func(n int, _ time.Time) bool { reserved += n; return c.memory == 0 || reserved <= c.memory }}
 		res := do(tr, req)
 		if got := res.Response; got == nil || string(got.Body) != body(c.kept) || got.BodyTruncated != c.truncated || reserved != c.reserved {
 			t.Errorf("%s: %.80v after reserving %d", name, fmt.Sprint(got), reserved)

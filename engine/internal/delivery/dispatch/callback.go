@@ -69,10 +69,11 @@ func (w *attempter) captureResponse() {
 }
 
 // claimResponse counts a large response as a payload in flight, until the attempt ends. The
-// receiver's socket holds the response while it waits.
+// receiver's socket holds the response while it waits. It leaves half of the remaining time to read
+// the response, because a stream fails at the deadline.
 func (w *attempter) claimResponse(bytes int, deadline time.Time) bool {
 	d := w.dispatcher
-	for wait := min(time.Until(deadline), maxResponseWait); ; wait -= claimPause {
+	for wait := min(time.Until(deadline)/2, maxResponseWait); ; wait -= claimPause {
 		d.mu.Lock()
 		granted := d.sched.Extend(w.next.Item.ID, int64(bytes))
 		w.extended = w.extended || granted
