@@ -2,10 +2,13 @@ package engine
 
 import (
 	"context"
+	"encoding/json"
+	"fmt"
 	"io"
 	"net/http"
 	"regexp"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -14,6 +17,7 @@ import (
 
 	"github.com/harepost/harepost/test/harnesstest"
 	"github.com/harepost/harepost/test/must"
+	"github.com/harepost/harepost/transport"
 )
 
 // newStreamServer returns a jobServer whose jobs respond with 200, and print more than the sockets
@@ -215,4 +219,83 @@ func TestEndlessStreamsDoNotDelayAnotherReceiver(t *testing.T) {
 		must.Equal(t, "the other send", await(t, e, a, sendQuickly(t, e, a)).Status, StatusDelivered)
 	}
 	must.Equal(t, "pending streams", e.state().Pending(), 4*slots)
+}
+
+func TestHundredStreamingJobsHaveTheirWholeResponsesInCallbacks(t *testing.T) {
+	t.Parallel()
+	const jobs, reservedBytes = 100, 32 << 10
+	output, finish, reports := strings.Repeat("x", 20_000), make(chan struct{}), make(chan callbackBody, jobs)
+	release := sync.OnceFunc(func() { close(finish) })
+	defer release()
+	e := openEngine(t, testOptions(t, vfs.NewMem()))
+	a := newAccount(t, e)
+	job := receiver(t, func(w http.ResponseWriter, r *http.Request) {
+		_, _ = io.Copy(io.Discard, r.Body)
+		_, _ = io.WriteString(w, output)
+		w.(http.Flusher).Flush()
+		<-finish
+	})
+	callback := receiver(t, func(_ http.ResponseWriter, r *http.Request) {
+		var report callbackBody
+		_ = json.NewDecoder(r.Body).Decode(&report)
+		reports <- report
+	})
+	for n := range jobs {
+		s := sendTo(job, "job")
+		s.Target.URI, s.Target.URL = fmt.Sprint("/", n), fmt.Sprint(job.URL, "/", n)
+		s.Policy.Timeout, s.Callback = time.Hour, &Callback{Method: "POST", Policy: s.Policy, Target: callback}
+		_, err := e.Send(t.Context(), a, s)
+		must.NoError(t, err)
+	}
+	held := func() float64 { return metric(t, e, "harepost_attempt_payload_bytes") }
+	awaitCondition(t, "each job has memory for its output", func() bool { return held() == jobs*reservedBytes })
+	release()
+	for range jobs {
+		if got := (<-reports).Response; got.Body != output || got.Truncated {
+			t.Fatalf("a callback has %d bytes, truncated: %t", len(got.Body), got.Truncated)
+		}
+	}
+	awaitCondition(t, "the memory is free", func() bool { return held() == 0 })
+}
+
+// A streamingEgress stands for receivers that respond with 200, and then work for eight seconds.
+type streamingEgress struct{ Egress }
+
+func (streamingEgress) Do(req *transport.Request, res *transport.Result) {
+	const work = 8 * time.Second
+	*res = transport.Result{Status: http.StatusOK, Outcome: transport.Delivered, Connected: true, Started: time.Now(), BodyDuration: work}
+	if req.StreamTimer != nil {
+		req.StreamTimer.Reset(time.Second)
+	}
+	time.Sleep(work)
+}
+
+func TestSendsDoNotWaitBehindStreams(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		s := newShop(t, func(o *Options) { o.Transport = streamingEgress{o.Transport} })
+		var ids []DeliveryID
+		for range 100 {
+			r, err := s.e.Send(t.Context(), s.a, sendTo(targetOf(t, "http://127.0.0.1:1/job"), "x"))
+			must.NoError(t, err)
+			ids = append(ids, r.ID)
+			time.Sleep(200 * time.Millisecond)
+		}
+		time.Sleep(time.Minute)
+		for _, id := range ids {
+			if wait := await(t, s.e, s.a, id).Attempts[0].StartedAt.Sub(id.Time()); wait > time.Second {
+				t.Fatalf("a first attempt has waited for %v", wait)
+			}
+		}
+	})
+}
+
+// If the wait for memory used up the timeout, a stream that has ended long ago would fail.
+func TestWaitForMemoryLeavesTimeToReadTheResponse(t *testing.T) {
+	simulateCallbacks(t, func(o *Options) { o.MaxPayloadBytesInFlight = 50_000 }, func(t *testing.T, s *callbackShop) {
+		s.post("/200/60000/drips", nil)
+		id := s.post("/200/60000", func(send *Send) { send.Policy.Timeout = 10 * time.Second })
+		s.after(5 * time.Second)
+		must.Equal(t, "status after six of its ten seconds", s.get(id).Status, StatusDelivered)
+	})
 }

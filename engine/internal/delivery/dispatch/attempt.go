@@ -31,6 +31,7 @@ type attempter struct {
 	written    func()             // releasePayload
 	restore    func() bool        // restorePayload
 	capture    *transport.Capture // see captureResponse
+	streaming  *time.Timer        // calls reportStream
 
 	// The current attempt.
 	next    scheduler.Dispatch
@@ -363,7 +364,7 @@ func (w *attempter) reportUnreadable(err error) {
 
 // send makes the request.
 func (w *attempter) send() {
-	w.request.Interrupt = &w.interrupt
+	w.request.Interrupt, w.request.StreamTimer = &w.interrupt, w.streaming
 	if w.request.Timeout > scheduler.LongAfter {
 		w.allowLong()
 	}

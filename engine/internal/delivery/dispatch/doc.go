@@ -51,5 +51,5 @@
 // # Goroutines
 //
 // Some methods are documented as callable only by the applier. All other methods are safe for
-// concurrent use.
+// concurrent use. Each worker has a timer, whose function reports a slow stream to the scheduler.
 package dispatch

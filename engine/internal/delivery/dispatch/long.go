@@ -15,6 +15,16 @@ func (w *attempter) allowLong() {
 	}
 }
 
+// reportStream reports to the scheduler that the receiver has taken the current job, and streams its
+// response. It runs in the goroutine of a timer.
+func (w *attempter) reportStream() {
+	d := w.dispatcher
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.sched.Streams(w.next.Item.ID, d.now())
+	d.kick(1)
+}
+
 // endEvicted interrupts the attempts that have got no long slot. They fail as timeouts. d.mu must be
 // held.
 func (d *Dispatcher) endEvicted() {

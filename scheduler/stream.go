@@ -1,0 +1,43 @@
+package scheduler
+
+// queuedFactor is how many times longer than the quickest jobs a job must take to suggest a queue. With
+// 1.5, a receiver with four workers of 1.5 s that responds before it queues runs 9 % of a burst twice.
+const queuedFactor = 1.25
+
+// Streams reports that an attempt in flight has got a 2xx, whose body has since lasted for a second.
+//
+// The job's result may be long in coming, but the receiver has taken it. So the levels of the URL and
+// its lane grow immediately, as after a success. Everything else learns from Done.
+func (s *Scheduler) Streams(id ID, now Time) {
+	s.now = now
+	n := s.items.at(s.byID[id])
+	if n.state != itemInFlight {
+		return
+	}
+	u := s.urls.at(n.url)
+	l := s.lanes.at(u.lane)
+	begun, _ := n.begun(now)
+	u.pacer.streams(now-begun, u.flights, s.maxInFlight(l))
+	l.control.pacer.streams(now-begun, l.flights, s.maxInFlight(l))
+	s.refresh(n.url, u)
+}
+
+// streams is the growth of succeeded, for an attempt of that age which keeps its place in the window.
+func (p *pacer) streams(age Time, inFlight, maxInFlight int32) {
+	if p.phase != climbing || p.mayHaveQueue(age) {
+		return
+	}
+	// A success would free its own place, and add another.
+	p.window = max(p.window, min(p.window+2, float32(min(2*inFlight, maxInFlight))))
+	if p.waiting {
+		p.pace += 1000.0 / climbTime // a factor of e every climbTime, if each start is reported
+	}
+}
+
+// mayHaveQueue reports whether the receiver may lack workers, when an attempt of that age is reported
+// to Streams. More attempts would then time out in its queue, and run twice.
+func (p *pacer) mayHaveQueue(age Time) bool {
+	// Until a job has ended, no worker has become free for an attempt that waits.
+	waitedForWorker := age >= 2*stallTime && p.latency > 0
+	return waitedForWorker || p.timedOut || p.last > queuedFactor*p.minLatency
+}
