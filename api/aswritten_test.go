@@ -73,6 +73,7 @@ func TestWhatTheServerHasShownCanBeWrittenBack(t *testing.T) {
 	f("POST", "/v1/queues", key, queue)
 	s.do("GET", "/v1/queues/b", key, "").wantParts(200, `"name":"b","parallelism":7`)
 	s.do("PATCH", "/v1/queues/b", key, `{"name":"a","parallelism":2}`).want(200)
+	s.do("PATCH", "/v1/queues/b", key, `{"active":false}`).refused(400, "paused")
 	for _, rename := range []string{`{"name":"a"}`, `{"name":"c","parallelism":2}`} {
 		s.do("PATCH", "/v1/queues/b", key, rename).refused(400, "cannot be changed")
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/harepost/harepost/test/must"
 )
 
-const serverPolicy = `{"source":"server","max_attempts":5,"backoff":"exponential","base_delay_ms":1000,"max_delay_ms":3600000,` +
+const serverPolicy = `{"source":"server","attempts_source":"server","max_attempts":25,"backoff":"exponential","base_delay_ms":1000,"max_delay_ms":3600000,` +
 	`"jitter":"full","timeout_ms":10000,"respect_retry_after":true,"retry_on":[]}`
 
 func TestDefaultPolicyIsChangedFieldByField(t *testing.T) {
@@ -25,7 +25,7 @@ func TestDefaultPolicyIsChangedFieldByField(t *testing.T) {
 	s.do("PATCH", "/v1/default-policy", key, `{"timeout_ms":2000,"jitter":"up"}`).refused(400, "jitter", "full or none")
 	s.do("PATCH", "/v1/default-policy", key, `{"backoff":null,"retry_on":null,"jitter":"none","base_delay_ms":200,"respect_retry_after":false}`).want(200)
 	read := s.do("GET", "/v1/default-policy", key, "")
-	read.wantParts(200, `{"source":"account","max_attempts":25,"backoff":"fixed","base_delay_ms":200,"max_delay_ms":3600000,`+
+	read.wantParts(200, `{"source":"account","attempts_source":"account","max_attempts":25,"backoff":"fixed","base_delay_ms":200,"max_delay_ms":3600000,`+
 		`"jitter":"none","timeout_ms":10000,"respect_retry_after":false,"retry_on":[409,423]}`)
 	s.do("PATCH", "/v1/default-policy", key, read.body).wantParts(200, read.body) // without a warning
 	s.do("GET", "/v1/default-policy", other, "").wantParts(200, serverPolicy)
@@ -63,7 +63,7 @@ func TestSendsStartFromTheDefaultPolicyAtTheirAcceptance(t *testing.T) {
 		send(`,"delivery":{"retry_on":[]}`):    "rejected 1 2",
 	}
 	s.do("DELETE", "/v1/default-policy", key, "").want(204)
-	want[send("")] = "rejected 1 5"
+	want[send("")] = "rejected 1 25"
 	for id, want := range want {
 		d := s.awaitFinal(key, id)
 		if got := fmt.Sprint(d["status"], " ", len(d["attempts"].([]any)), " ", d["max_attempts"]); got != want {

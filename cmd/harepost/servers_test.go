@@ -97,7 +97,7 @@ func TestSyncCopiesSettingsAfterShowingThem(t *testing.T) {
 		w.run("signature-format set --preset github"+account, exit.OK)
 	}
 	w.run("accounts set erp --suspend", exit.OK)
-	differences := []string{"false -> true", "default -> 600 a minute", "signing secret", "max_attempts 5 -> 15", "event type old", "signature format", "suspension"}
+	differences := []string{"false -> true", "default -> 600 a minute", "signing secret", "max_attempts 25 -> 15", "event type old", "signature format", "suspension"}
 	w.sync("--dry-run", exit.OK, differences...)
 	w.sync("", exit.Usage, append(differences, "--yes")...)
 	must.Equal(t, "writes without --yes", w.writes.Load(), 0)
@@ -155,14 +155,14 @@ func TestSyncKeepsWhatOnlyTheSecondServerHas(t *testing.T) {
 	for _, name := range []string{"double", "double", "org_shop"} {
 		w.run("accounts create "+name, exit.OK)
 	}
-	w.sync("--yes", exit.Failed, "only on "+w.url, "event type own", "max_attempts 9 -> 5", "--untrusted"+w.there, `2 accounts with the name "double"`, "organization's", "3 differences need")
+	w.sync("--yes", exit.Failed, "only on "+w.url, "event type own", "max_attempts 9 -> 25", "--untrusted"+w.there, `2 accounts with the name "double"`, "organization's", "3 differences need")
 	if list := w.run("accounts list"+w.there, exit.OK, "extra"); strings.Count(list, "acc_") != 2 {
 		t.Errorf("the accounts:\n%s", list)
 	}
 	w.run("accounts get live"+w.there, exit.OK, "trusted")
 	w.run("event-types get own --account-id live"+w.there, exit.OK)
 	w.run("signature-format get --account-id live"+w.there, exit.OK, "Stripe-Signature")
-	w.run("policy show --json --account-id live"+w.there, exit.OK, `"max_attempts": 5`)
+	w.run("policy show --json --account-id live"+w.there, exit.OK, `"attempts_source": "server"`)
 
 	w.sync("--to-admin-token @"+cmdtest.TempFile(t, "another-token-of-a-test"), exit.NotAllowed, w.url, "HAREPOST_TO_ADMIN_TOKEN")
 	w.sync("nobody", exit.NotFound, "nobody")

@@ -22,7 +22,7 @@ var (
 	replaced = regexp.MustCompile(`(?i)\b(the way back|barred|its maker|shipped log|for good|mend(?:s|ed)?|leaps?|leapt|doubt(?:s|ed)|address guard)\b`)
 
 	// promised matches released names and values of the field error, which keep their words.
-	promised = regexp.MustCompile(`"this key is barred from payloads"|clock\.leapt|"leapt"`)
+	promised = regexp.MustCompile(`"this key is barred from payloads"|clock\.leapt|"leapt"|leap years`)
 
 	// code matches the blocks, spans and link targets of Markdown.
 	code = regexp.MustCompile("(?s)```.*?```|`[^`\n]*`|\\]\\([^)\n]*\\)")

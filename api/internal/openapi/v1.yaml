@@ -531,7 +531,7 @@ components:
       x-go: native.policyJSON
       description: The policy that an account's sends start from. See Policy for the fields.
       properties: {warnings: {$ref: Warnings}}
-      examples: [{source: account, max_attempts: 15, backoff: exponential, base_delay_ms: 1000, max_delay_ms: 3600000, jitter: full, timeout_ms: 10000, respect_retry_after: true, retry_on: [409]}]
+      examples: [{source: account, attempts_source: account, max_attempts: 15, backoff: exponential, base_delay_ms: 1000, max_delay_ms: 3600000, jitter: full, timeout_ms: 10000, respect_retry_after: true, retry_on: [409]}]
     Send:
       type: object
       description: 'A request to deliver. Its fields, also those of nested objects, may be named in camel case, such as `idempotencyKey`. The server also reads a fractional or negative delay, a time as a Unix number, and a key as a whole number.'

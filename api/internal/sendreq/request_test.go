@@ -77,7 +77,7 @@ func checkRefusal(t *testing.T, body string, err error, words []string) {
 func TestSendDefaults(t *testing.T) {
 	send := mustDecode(t, with("")).Send
 	want := engine.Policy{
-		MaxAttempts: 5, Backoff: engine.BackoffExponential, Jitter: engine.JitterFull,
+		MaxAttempts: 25, Backoff: engine.BackoffExponential, Jitter: engine.JitterFull,
 		BaseDelay: time.Second, MaxDelay: time.Hour, Timeout: 10 * time.Second, RespectRetryAfter: true,
 	}
 	if send.Policy != want {
@@ -198,6 +198,7 @@ func TestSendPolicyClamps(t *testing.T) {
 	f := func(policy string, want func(p *engine.Policy)) {
 		t.Helper()
 		expected := defaultPolicy
+		expected.MaxAttempts = 25
 		want(&expected)
 		if got := mustDecode(t, with(`"delivery":`+policy)).Send.Policy; got != expected {
 			t.Errorf("%s:\n got %+v\nwant %+v", policy, got, expected)
@@ -475,6 +476,7 @@ func TestSendRequestReuse(t *testing.T) {
 		send := r.Send
 		send.Target, send.Headers, send.Labels = engine.Target{}, nil, nil
 		fresh := engine.Send{Method: "POST", Policy: defaultPolicy}
+		fresh.Policy.MaxAttempts = 25
 		if fmt.Sprint(send) != fmt.Sprint(fresh) || len(r.Send.Headers)+len(r.Send.Labels)+len(r.Warnings.List) != 0 {
 			t.Errorf("left over: %+v, warnings %q", r.Send, r.Warnings.List)
 		}

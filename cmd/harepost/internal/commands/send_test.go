@@ -47,7 +47,7 @@ func TestSendKeepsBodyUnchanged(t *testing.T) {
 func sendAPI(t *testing.T, get http.HandlerFunc) *httptest.Server {
 	t.Helper()
 	server := httptest.NewServer(cmdtest.AsHarepost(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.URL.Path == "/v1/session" {
+		if r.URL.Path == "/v1/session" || r.URL.Path == "/v1/default-policy" {
 			io.WriteString(w, `{"role":"account","scope":"full"}`)
 			return
 		}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/harepost/harepost/client"
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
+	"github.com/harepost/harepost/cmd/harepost/internal/remote"
 	"github.com/harepost/harepost/cmd/harepost/internal/svixapi"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 )
@@ -303,22 +304,15 @@ func rateLimitText(perMinute *int) string {
 
 // comparePolicy writes the values of the first server's policy, so the second server keeps a policy of its own.
 func (p *accountPlan) comparePolicy(want, has client.DefaultPolicy) {
-	for _, policy := range []*client.DefaultPolicy{&want, &has} {
-		if policy.AttemptsSource == "server" {
-			policy.MaxAttempts = 0
-		}
+	type written struct {
+		client.Policy
+		AttemptsSource string `json:"attempts_source,omitempty"`
 	}
-	changes := describeChanges(has.Policy, want.Policy)
-	if changes == "" || want.Source != "account" && has.Source != "account" {
-		return
+	values := written{want.Policy, want.AttemptsSource}
+	changes := describeChanges(written{has.Policy, has.AttemptsSource}, values)
+	if changes != "" && (want.Source == "account" || has.Source == "account") {
+		p.write(true, "default policy", changes, func(ctx context.Context, a *account) error {
+			return a.Call(ctx, http.MethodPatch, remote.At("/v1/default-policy"), values, nil)
+		})
 	}
-	p.write(true, "default policy", changes, func(ctx context.Context, a *account) (err error) {
-		if want.MaxAttempts == 0 && has.MaxAttempts != 0 { // a change would keep the number
-			err = a.DeleteDefaultPolicy(ctx)
-		}
-		if err == nil {
-			_, err = a.ChangeDefaultPolicy(ctx, want.Policy)
-		}
-		return err
-	})
 }
