@@ -33,7 +33,7 @@ type Backoff struct {
 	Jitter            Jitter
 	BaseDelay         time.Duration // ceiling of the first delay
 	MaxDelay          time.Duration // caps the ceiling, whatever the growth
-	RespectRetryAfter bool          // a Retry-After replaces the computed delay
+	RespectRetryAfter bool          // see Next
 }
 
 // Delay returns the delay after the given number of failed attempts, counted from 1. Jitter is a
@@ -63,13 +63,25 @@ func (b Backoff) ceilingMs(failed int) uint64 {
 	return min(base<<doublings, maxMs)
 }
 
-// Next returns when the next attempt is due, after one that failed at now. With RespectRetryAfter,
-// a non-negative Retry-After replaces the computed delay. It gets no jitter, is rounded up to a
-// millisecond and is capped at MaxRetryAfter.
+// Next returns when the next attempt is due, after one that failed at now. With RespectRetryAfter, a
+// non-negative Retry-After is capped at MaxRetryAfter, and decides as in [ObeyRetryAfter].
 func (b Backoff) Next(now Time, failed int, retryAfter time.Duration, hasRetryAfter bool, random uint64) Time {
+	delay := b.Delay(failed, random)
 	if hasRetryAfter && b.RespectRetryAfter && retryAfter >= 0 {
-		wait := min(retryAfter, MaxRetryAfter) + time.Millisecond - 1
-		return now + Time(wait/time.Millisecond)
+		delay = ObeyRetryAfter(min(retryAfter, MaxRetryAfter), delay, failed)
 	}
-	return now + Time(b.Delay(failed, random)/time.Millisecond)
+	return now + Time((delay+time.Millisecond-1)/time.Millisecond) // never early
+}
+
+// quickRetries is how many retries of a delivery a Retry-After may bring forward. A rate limit seldom
+// refuses one delivery more often. Without this bound, "Retry-After: 1" spends 25 attempts in 25 s.
+const quickRetries = 4
+
+// ObeyRetryAfter returns the delay after a failure whose response has asked for retryAfter. That replaces
+// the policy's delay at first. From the fifth failure on, the longer of the two counts.
+func ObeyRetryAfter(retryAfter, policyDelay time.Duration, failed int) time.Duration {
+	if failed <= quickRetries {
+		return retryAfter
+	}
+	return max(retryAfter, policyDelay)
 }

@@ -110,3 +110,52 @@ func TestRetryAfterReplacesTheDelay(t *testing.T) {
 	b.RespectRetryAfter = false
 	check(b, 5*time.Second, true, 2000)
 }
+
+func TestRetryAfterDoesNotShortenTheDelayFromTheFifthFailureOn(t *testing.T) {
+	b := Backoff{Jitter: JitterNone, BaseDelay: time.Second, MaxDelay: time.Hour, RespectRetryAfter: true}
+	for _, c := range []struct {
+		failed           int
+		retryAfter, want time.Duration
+	}{
+		{4, time.Second, time.Second},
+		{5, time.Second, 16 * time.Second},
+		{5, time.Minute, time.Minute},
+		{24, time.Second, time.Hour},
+		{24, 13 * time.Hour, MaxRetryAfter},
+	} {
+		if got := time.Duration(b.Next(0, c.failed, c.retryAfter, true, 0)) * time.Millisecond; got != c.want {
+			t.Errorf("Retry-After %v after %d failures: the delay is %v, want %v", c.retryAfter, c.failed, got, c.want)
+		}
+	}
+}
+
+// withDefaultPolicy gives the deliveries the retries that a send has by default.
+func (u *ordinaryURL) withDefaultPolicy() *ordinaryURL {
+	u.attempts, u.backoff = 25, &Backoff{BaseDelay: time.Second, MaxDelay: time.Hour, RespectRetryAfter: true}
+	return u
+}
+
+func TestRetryAfterDoesNotUseUpTheAttempts(t *testing.T) {
+	inBothForms(t, func(t *testing.T) {
+		for _, refusal := range []Verdict{Throttled, Overloaded} {
+			u := newOrdinaryURL(t, 1, outage(0, seconds(45), refuses(refusal, time.Second), steady(workTime))).withDefaultPolicy()
+			u.burst(100)
+			if took := u.drain(); u.healthy != u.sent || took > 300 {
+				t.Errorf("verdict %d: %d of %d have arrived after %.0f s", refusal, u.healthy, u.sent, took)
+			}
+		}
+	})
+}
+
+func TestLimitWithRetryAfterIsUsedDespiteThePolicysDelays(t *testing.T) {
+	inBothForms(t, func(t *testing.T) {
+		for _, c := range []struct{ perSecond, sends int }{{2, 300}, {10, 2000}, {100, 5000}} {
+			rate := float64(c.perSecond)
+			u := newOrdinaryURL(t, 1, tokenBucket(rate, min(rate, 20), time.Second)).withDefaultPolicy()
+			u.burst(c.sends)
+			if share := float64(c.sends) / u.drain() / rate; u.healthy != u.sent || share < minShareLimited {
+				t.Errorf("%d a second: %d of %d have arrived, at %.2f of the limit", c.perSecond, u.healthy, u.sent, share)
+			}
+		}
+	})
+}

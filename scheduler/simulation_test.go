@@ -35,8 +35,10 @@ type sim struct {
 	pages       int // pages read so far
 	flights     int
 
-	attempts     int   // maximum per delivery; 0: unlimited
-	freeSlotTime int64 // for how long, in microseconds, there was a free slot
+	attempts     int      // maximum per delivery; 0: unlimited
+	backoff      *Backoff // the policy of retries; nil: they follow within 32 s
+	logIndex     uint64   // of the latest first attempt, see storeLate; 0: they are on disk immediately
+	freeSlotTime int64    // for how long, in microseconds, there was a free slot
 	suspended    map[uint64]bool
 	onStart      func(*simLane, *simDelivery)
 	onEnd        func(*simLane, *simDelivery, Ended)
@@ -275,7 +277,21 @@ func (w *sim) add(d *simDelivery, it Item) {
 	i, _ := slices.BinarySearchFunc(l.disk, it, func(a, b Item) int { return a.Position().Compare(b.Position()) })
 	l.disk = slices.Insert(l.disk, i, it)
 	it.Route = d.route // the disk does not have it
-	w.s.Add(l.key, it, 0, w.clock())
+	logIndex := uint64(0)
+	if w.logIndex > 0 && it.Class == Fresh {
+		w.logIndex++
+		logIndex = w.logIndex
+	}
+	w.s.Add(l.key, it, logIndex, w.clock())
+}
+
+// storeLate keeps new deliveries in memory for some seconds, as the engine does.
+func (w *sim) storeLate() {
+	w.logIndex = 1
+	w.every(func() int64 { return seconds(1) }, func() {
+		index := w.logIndex
+		w.in(seconds(3), func() { w.s.StoredBelow(index + 1) })
+	})
 }
 
 // stale reports whether the disk would not have the entry any more.
@@ -425,13 +441,17 @@ func (w *sim) record(d *simDelivery, e Ended) {
 		delete(w.live, d.id)
 		return
 	}
-	wait := time.Second << min(d.item.Attempt-1, 5)
-	wait = time.Duration(w.rnd.Int64N(int64(wait)))
-	if e.RetryAfter > wait {
-		wait = e.RetryAfter
-	}
 	d.lane.waiting++
-	w.add(d, Item{ID: d.id, Due: w.clock() + Time(wait/time.Millisecond), Attempt: d.item.Attempt + 1, Class: Retry, URL: d.item.URL})
+	w.add(d, Item{ID: d.id, Due: w.retryAt(int(d.item.Attempt), e.RetryAfter), Attempt: d.item.Attempt + 1, Class: Retry, URL: d.item.URL})
+}
+
+// retryAt returns when a delivery that has just failed is due again.
+func (w *sim) retryAt(failed int, retryAfter time.Duration) Time {
+	if w.backoff != nil {
+		return w.backoff.Next(w.clock(), failed, retryAfter, retryAfter > 0, w.rnd.Uint64())
+	}
+	wait := time.Duration(w.rnd.Int64N(int64(time.Second << min(failed-1, 5))))
+	return w.clock() + Time(max(wait, retryAfter)/time.Millisecond)
 }
 
 // mayStart checks the invariants of a start. It runs too often to afford a call of Helper.

@@ -68,7 +68,7 @@ func (r *Reporter) Judge(l state.Lane, f Failures, now time.Time) Verdict {
 		if pause > maxAskedPause {
 			return Verdict{IsFailing: true, LongPause: pause}
 		}
-		isPlannedByPause := retryAt.Sub(f.Last) < 2*pause // a message's schedule may be far longer
+		isPlannedByPause := retryAt.Sub(f.Last) < 2*pause // a message's schedule or a send's policy may be far longer
 		if end := retryAt.Add(passingFailure); isPlannedByPause && end.After(deadline) {
 			deadline = end
 		}

@@ -201,7 +201,7 @@ var outageReasons = map[transport.Outage]scheduler.Reason{
 func (w *attempter) forget() {
 	w.releasePayload()
 	rec, req := &w.record, &w.request
-	w.found, w.route, w.formula, w.result = state.Stored{}, route{}, "", transport.Result{}
+	w.found, w.route, w.formula, w.result = state.Stored{}, route{}, formula{}, transport.Result{}
 	w.refusal, w.script, w.token, w.warnings, w.span = nil, transformed{}, nil, nil, nil
 	w.storedBody, w.shortPauses, w.isPaused = nil, 0, false
 	w.received, w.original = nil, provider.Request{Headers: emptied(w.original.Headers)}

@@ -1,9 +1,11 @@
 package dispatch
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/internal/delivery/profile"
 	"github.com/harepost/harepost/internal/chance"
 	"github.com/harepost/harepost/internal/retrydelay"
 	"github.com/harepost/harepost/scheduler"
@@ -39,12 +41,26 @@ func (backoff) next(p *delivery.Policy, failures int, res *transport.Result, end
 func (backoff) limitPause(asked, _ time.Duration) time.Duration { return asked }
 
 // A formula is the retry policy of a send with a retry expression, its own or its profile's.
-type formula string
+type formula struct {
+	expression       string
+	trustsRetryAfter bool // see profile.Profile
+}
+
+// formulaOf returns the formula of a send, whose expression is empty if it has none.
+func formulaOf(rec *delivery.Record) formula {
+	p := profile.Of(rec)
+	return formula{cmp.Or(rec.RetryDelay, p.RetryDelay), p.TrustsRetryAfter}
+}
 
 func (f *formula) next(p *delivery.Policy, failures int, res *transport.Result, ended time.Time) (time.Time, delivery.Status) {
-	delay := retrydelay.Delay(string(*f), failures-1)
-	if res.HasRetryAfter && p.RespectRetryAfter {
-		delay = res.RetryAfter + time.Millisecond - 1 // rounded up below
+	delay := retrydelay.Delay(f.expression, failures-1)
+	asked := res.RetryAfter + time.Millisecond - 1 // rounded up below
+	switch {
+	case !res.HasRetryAfter || !p.RespectRetryAfter:
+	case f.trustsRetryAfter:
+		delay = asked
+	default:
+		delay = scheduler.ObeyRetryAfter(asked, delay, failures)
 	}
 	return time.UnixMilli(ended.UnixMilli() + delay.Milliseconds()).UTC(), delivery.Retrying
 }

@@ -1,12 +1,11 @@
 package dispatch
 
 import (
-	"cmp"
+	"slices"
 	"testing"
 	"time"
 
 	"github.com/harepost/harepost/engine/delivery"
-	"github.com/harepost/harepost/engine/internal/delivery/profile"
 	"github.com/harepost/harepost/transport"
 )
 
@@ -90,11 +89,38 @@ func TestFormulaDelay(t *testing.T) {
 		{expression: "1000 * retried", failures: 4, result: wish, want: 3 * time.Second},
 	} {
 		var rec delivery.Record
-		rec.QStash.Enabled, rec.Policy.RespectRetryAfter = true, c.respects
-		f := formula(cmp.Or(c.expression, profile.Of(&rec).RetryDelay))
+		rec.QStash.Enabled, rec.Policy.RespectRetryAfter, rec.RetryDelay = true, c.respects, c.expression
+		f := formulaOf(&rec)
 		ended := time.UnixMilli(1 << 40)
 		if due, _ := f.next(&rec.Policy, c.failures, &c.result, ended); due.Sub(ended) != c.want {
 			t.Errorf("%q after %d failures: %s, want %s", c.expression, c.failures, due.Sub(ended), c.want)
+		}
+	}
+}
+
+func TestShortRetryAfterDecidesLateRetriesOnlyOfQStashMessages(t *testing.T) {
+	const asked, planned = time.Second, time.Minute
+	var send, job delivery.Record
+	send.RetryDelay, job.RetryDelay, job.QStash.Enabled = "60000", "60000", true
+	policy := delivery.Policy{MaxAttempts: 25, Backoff: delivery.Fixed, Jitter: delivery.NoJitter, BaseDelay: planned, MaxDelay: planned, RespectRetryAfter: true}
+	for name, c := range map[string]struct {
+		retryPolicy
+		afterFour, afterFive time.Duration
+	}{
+		"a send":              {backoff{}, asked, planned},
+		"a send's expression": {new(formulaOf(&send)), asked, planned},
+		"a QStash message":    {new(formulaOf(&job)), asked, asked},
+		"a message":           {new(slices.Repeat(Schedule{planned}, 5)), planned, planned},
+	} {
+		for failures, want := range map[int]time.Duration{4: c.afterFour, 5: c.afterFive} {
+			ended := time.UnixMilli(1 << 40)
+			due, _ := c.next(&policy, failures, &transport.Result{RetryAfter: asked, HasRetryAfter: true}, ended)
+			if got := due.Sub(ended); (got - want).Abs() > want/5 { // a message has jitter
+				t.Errorf("%s, after %d failures: the delay is %s, want %s", name, failures, got, want)
+			}
+			if pause := c.limitPause(asked, due.Sub(ended)); pause != asked {
+				t.Errorf("%s, after %d failures: its URL pauses for %s", name, failures, pause)
+			}
 		}
 	}
 }

@@ -1,8 +1,6 @@
 package dispatch
 
 import (
-	"cmp"
-
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/delivery/profile"
@@ -13,7 +11,8 @@ import (
 func (w *attempter) resolveSend() (err error) {
 	c, rec, req := w.opts.Core, &w.record, &w.request
 	a := account.ID(rec.Account)
-	if w.route.policy, w.formula = (backoff{}), formula(cmp.Or(rec.RetryDelay, w.profile.RetryDelay)); w.formula != "" {
+	w.route.policy, w.formula = backoff{}, formulaOf(rec)
+	if w.formula.expression != "" {
 		w.route.policy = &w.formula
 	}
 	// Read the clock anew, because queueing the previous record may have blocked.

@@ -23,6 +23,10 @@ type Profile struct {
 	// RetryDelay is the retry expression of a send that has none. Empty means the policy's backoff.
 	RetryDelay string
 
+	// TrustsRetryAfter means that a Retry-After replaces the delay after any number of failures, as QStash
+	// documents it. Otherwise see scheduler.ObeyRetryAfter.
+	TrustsRetryAfter bool
+
 	// Unpaced means that a result concerns only its own delivery; see scheduler.Item.
 	Unpaced bool
 
@@ -63,7 +67,7 @@ var (
 		raise:  "respond before doing slow work", // customers read it
 	}
 	qstash = Profile{
-		Signer: QStashKeys, Unpaced: true, MayBeJob: true, ReportsRequest: true, maxTimeout: maxJobTimeout,
+		Signer: QStashKeys, TrustsRetryAfter: true, Unpaced: true, MayBeJob: true, ReportsRequest: true, maxTimeout: maxJobTimeout,
 		RetryDelay:    "1000 * exp(2.5 * (retried + 1))", // 12 s, 148 s, 30 min, 6 h, and then a day
 		raise:         "publish with a higher Upstash-Timeout",
 		raiseRun:      "create the schedule again with a higher Upstash-Timeout",
