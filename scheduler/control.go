@@ -36,6 +36,8 @@ type Ended struct {
 	Handshake bool
 	// Reused is true if the attempt used a kept connection, and so says nothing about an outage.
 	Reused bool
+
+	isFutile bool // see futility
 }
 
 const (
@@ -114,7 +116,7 @@ func (c *control) attemptEnded(id ID, begun, now Time, maxInFlight int32, e Ende
 		c.latency = 0 // discard the latency measured before the probe
 	}
 	c.observe(e, now)
-	if c.isUnpaced() {
+	if c.isUnpaced() || e.isFutile {
 		return 0
 	}
 	// A higher baseline failure rate produces longer streaks by chance.

@@ -206,6 +206,8 @@ func laneInvariants(s *Scheduler, r laneRef, l *lane) error {
 		return fmt.Errorf("counts are %v, want %v", got, want)
 	}
 	switch held := s.laneHeldUntil(l); {
+	case l.retries < 0 || l.retries > flights || l.retriesFull != s.areRetriesFull(l) && !s.isPaused(l):
+		return fmt.Errorf("%d of %d attempts are retries, which are full: %t", l.retries, flights, l.retriesFull)
 	case urls == 0:
 		return errors.New("has no URLs")
 	case l.open && (s.isPaused(l) || flights >= s.laneLimit(l)):
@@ -289,10 +291,10 @@ func heapInvariants(s *Scheduler, r urlRef, u *url) (int, error) {
 // urlInvariants checks that the URL is in the structures it belongs to.
 func urlInvariants(s *Scheduler, r urlRef, u *url, l *lane) error {
 	due, waits := s.heads.first(u)
-	_, startable := s.heads.choose(u)
+	_, startable := s.heads.choose(u, false)
 	now := s.now
 	s.now = 1 << 60
-	_, inMemory := s.heads.choose(u) // at any time: the clock may have gone back since
+	_, inMemory := s.heads.choose(u, false) // at any time: the clock may have gone back since
 	s.now = now
 	inHeap := *s.duePlaces.at(uint32(r)) != 0
 	inWheel := inWheel(s.wheel, uint32(r))
@@ -349,10 +351,10 @@ func turnInvariants(s *Scheduler, ready int) error {
 			for j, e := range s.fair.heaps.at(ash.ready).entries {
 				l := s.lanes.at(laneRef(e.ref))
 				sh := &l.shares[b]
-				if *s.fair.lanePlaces[b].at(e.ref) != uint32(j+1) || e.key != sh.tag || !l.isOpen(band(b)) || sh.isEmpty() || s.fair.heaps.at(ash.ready).entries[max(j-1, 0)/4].key > e.key {
+				if *s.fair.lanePlaces[b].at(e.ref) != uint32(j+1) || e.key != sh.tag || s.fair.urlsInTurn(l, band(b)) == 0 || s.fair.heaps.at(ash.ready).entries[max(j-1, 0)/4].key > e.key {
 					return fmt.Errorf("band %d: lane %d has an invalid fair-queue entry: %+v", b, e.ref, e)
 				}
-				seen += s.fair.readyURLs(sh)
+				seen += s.fair.urlsInTurn(l, band(b))
 			}
 		}
 		if t.ready != seen-before {
@@ -373,7 +375,7 @@ func turnInvariants(s *Scheduler, ready int) error {
 						return fmt.Errorf("band %d: URL %d has an invalid fair-queue entry: %+v", b, e.ref, e)
 					}
 					inLanes++
-					if l.isOpen(band(b)) {
+					if l.isOpen(band(b)) && (u.class == Fresh || !l.retriesFull) {
 						inOpen++
 					}
 				}

@@ -91,52 +91,56 @@ type share struct {
 // makeReady adds a URL with a due item to its band's fair queue, or updates its place there.
 func (q *fairQueue) makeReady(r urlRef, u *url) {
 	l := q.lanes.at(u.lane)
-	sh := &l.shares[u.band]
-	wasReady, isFirst := u.ready, sh.isEmpty()
-	q.placeURL(r, u, sh)
-	if !wasReady && l.isOpen(u.band) {
-		q.turns[u.band].ready++
-		if isFirst {
-			q.enterTurns(u.lane, l, u.band)
-		}
-	}
+	before := q.urlsInTurn(l, u.band)
+	q.placeURL(r, u, &l.shares[u.band])
+	q.updateTurns(u.lane, l, u.band, before)
 }
 
 // remove removes a ready URL from the fair queue, and its lane and account if they become empty.
 func (q *fairQueue) remove(r urlRef, u *url) {
 	u.ready = false
 	l := q.lanes.at(u.lane)
-	sh := &l.shares[u.band]
-	q.heaps.remove(&sh.ready[u.class], &q.urlPlaces, uint32(r))
-	if l.isOpen(u.band) {
-		q.turns[u.band].ready--
-		if sh.isEmpty() {
-			q.leaveTurns(u.lane, l, u.band)
-		}
-	}
+	before := q.urlsInTurn(l, u.band)
+	q.heaps.remove(&l.shares[u.band].ready[u.class], &q.urlPlaces, uint32(r))
+	q.updateTurns(u.lane, l, u.band, before)
 }
 
 // setOpen adds a lane's ready URLs to the fair queues, or removes them.
-func (q *fairQueue) setOpen(r laneRef, l *lane, open, longFull bool) {
-	if l.open == open && l.longFull == longFull {
+func (q *fairQueue) setOpen(r laneRef, l *lane, open, longFull, retriesFull bool) {
+	if l.open == open && l.longFull == longFull && l.retriesFull == retriesFull {
 		return
 	}
-	var was [bands]bool
+	var before [bands]int
 	for b := range bands {
-		was[b] = l.isOpen(b)
+		before[b] = q.urlsInTurn(l, b)
 	}
-	l.open, l.longFull = open, longFull
+	l.open, l.longFull, l.retriesFull = open, longFull, retriesFull
 	for b := range bands {
-		n := q.readyURLs(&l.shares[b])
-		switch {
-		case n == 0, was[b] == l.isOpen(b):
-		case !was[b]:
-			q.turns[b].ready += n
-			q.enterTurns(r, l, b)
-		default:
-			q.turns[b].ready -= n
-			q.leaveTurns(r, l, b)
-		}
+		q.updateTurns(r, l, b, before[b])
+	}
+}
+
+// urlsInTurn returns how many ready URLs of a lane take part in the fair queue of a band.
+func (q *fairQueue) urlsInTurn(l *lane, b band) int {
+	switch t := &l.shares[b]; {
+	case !l.isOpen(b) || t.isEmpty():
+		return 0
+	case l.retriesFull:
+		return len(q.heaps.at(t.ready[Fresh]).entries)
+	default:
+		return q.readyURLs(t)
+	}
+}
+
+// updateTurns follows a change of a lane's urlsInTurn, which was before.
+func (q *fairQueue) updateTurns(r laneRef, l *lane, b band, before int) {
+	n := q.urlsInTurn(l, b)
+	q.turns[b].ready += n - before
+	switch {
+	case before == 0 && n > 0:
+		q.enterTurns(r, l, b)
+	case before > 0 && n == 0:
+		q.leaveTurns(r, l, b)
 	}
 }
 
@@ -187,7 +191,7 @@ func (q *fairQueue) charge(r urlRef, u *url, l *lane, cost int64) {
 	q.chargeURL(r, u, sh, cost)
 	sh.tag = min(sh.tag+cost, ash.now+maxLag)
 	ash.tag = min(ash.tag+cost, t.now+maxLag)
-	if l.isOpen(b) && !sh.isEmpty() {
+	if q.urlsInTurn(l, b) > 0 {
 		q.heaps.at(ash.ready).set(&q.lanePlaces[b], uint32(u.lane), sh.tag)
 	}
 	if ash.ready != 0 {

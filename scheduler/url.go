@@ -139,7 +139,7 @@ func (s *Scheduler) refreshDue(r urlRef, u *url, l *lane) {
 	if held <= s.now && !l.blocked {
 		s.rewind(u, l)
 	}
-	_, ok := s.heads.choose(u)
+	_, ok := s.heads.choose(u, false)
 	isFree := u.flights < s.urlLimit(u, l)
 	if ok && held <= s.now && isFree && !u.stopped {
 		s.fair.makeReady(r, u)

@@ -1,0 +1,50 @@
+package scheduler
+
+const (
+	// futileFailures is the count from which retries are futile.
+	futileFailures = 16
+	// A successful retry makes up for successWeight failures. With maxFutileFailures, 32 in a row end the finding.
+	// Fewer would not do, because the retries after scattered failures wait for slots, and then succeed together.
+	successWeight     = 4
+	maxFutileFailures = 128
+)
+
+// futility notices that the retries of a URL or a lane keep failing, while its first attempts succeed. The
+// deliveries are then the cause. Each has many retries, which would soon outnumber the first attempts. So futile
+// retries feed neither the URL's pacer nor its breaker, and they leave half of the lane's limit to first attempts.
+//
+// An outage lets no first attempt succeed, and a limit lets some retries succeed too. So neither builds up the
+// count. Replays count as retries.
+type futility struct {
+	failures    uint8 // of retries, each after a first attempt that has worked, less the successes
+	firstWorked bool  // the latest first attempt has worked, and no retry has failed since
+
+	// isFound lasts until failures is 0. If it came and went, the retries that it has delayed would start all at once.
+	isFound bool
+}
+
+// observe counts the result of an attempt.
+func (f *futility) observe(class Class, v Verdict) {
+	switch {
+	case v == NoVerdict:
+	case class == Fresh:
+		f.firstWorked = v.working()
+	case v == Healthy:
+		f.failures -= min(f.failures, successWeight)
+	case f.firstWorked && !v.working():
+		f.firstWorked, f.failures = false, min(f.failures+1, maxFutileFailures)
+	}
+	f.isFound = f.failures >= futileFailures || f.isFound && f.failures > 0
+}
+
+// isFutile reports whether a result is one more failure of a futile retry. That needs a recent success, because
+// only the retries can reveal an outage while there are no first attempts.
+func (c *control) isFutile(class Class, e Ended, now Time) bool {
+	isFailedRetry := class != Fresh && !e.Verdict.working() && e.RetryAfter == 0
+	return isFailedRetry && c.pacer.futility.isFound && c.breaker.state == Closed && now-c.pacer.succeededAt < healthWindow
+}
+
+// areRetriesFull reports whether futile retries hold their half of a lane's limit.
+func (g *registry) areRetriesFull(l *lane) bool {
+	return l.pacer.futility.isFound && l.retries >= max(g.maxInFlight(l)/2, 1)
+}
