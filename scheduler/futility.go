@@ -46,5 +46,5 @@ func (c *control) isFutile(class Class, e Ended, now Time) bool {
 
 // areRetriesFull reports whether futile retries hold their half of a lane's limit.
 func (g *registry) areRetriesFull(l *lane) bool {
-	return l.pacer.futility.isFound && l.retries >= max(g.maxInFlight(l)/2, 1)
+	return l.pacer.futility.isFound && l.retries >= max(g.maxInFlight(l)/2, 1) && !l.isUnpaced()
 }

@@ -111,6 +111,31 @@ func TestFutileRetriesKeepHalfOfTheLimitUntilTheySucceed(t *testing.T) {
 	}
 }
 
+func TestFutileRetriesOfUnpacedItemsAreReportedButNotDelayed(t *testing.T) {
+	s := New(Options{LaneConcurrency: 4})
+	add := func(n int, c Class) {
+		s.Add(home, Item{ID: num(n), Due: clock, Attempt: 1, Class: c, Unpaced: true}, 0, clock)
+	}
+	for n := range futileFailures {
+		for _, e := range []struct {
+			Class
+			Verdict
+		}{{Fresh, Healthy}, {Retry, Overloaded}} {
+			add(n, e.Class)
+			s.Next(clock)
+			s.Done(home, num(n), Ended{Verdict: e.Verdict, Took: workTime}, clock)
+			s.Recorded(home, num(n))
+		}
+	}
+	for n := range 4 {
+		add(n, Retry)
+		s.Next(clock)
+	}
+	if v, _ := s.Lane(home, clock); !v.HasFutileRetries || v.InFlight != 4 {
+		t.Errorf("%+v", v)
+	}
+}
+
 func TestOutageBesideFutileRetriesOpensTheBreaker(t *testing.T) {
 	for name, perSecond := range map[string]float64{"with new sends": 10, "without": 0} {
 		u := newPickyURL(t, refuses(Overloaded, 0))

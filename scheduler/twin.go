@@ -90,6 +90,7 @@ func (v *LaneView) addUnpaced(o *LaneView) {
 	}
 	v.InMemory, v.Held, v.InFlight, v.Long = v.InMemory+o.InMemory, v.Held+o.Held, v.InFlight+o.InFlight, v.Long+o.Long
 	v.Successes, v.Failures, v.Throughput = v.Successes+o.Successes, v.Failures+o.Failures, v.Throughput+o.Throughput
+	v.HasFutileRetries = v.HasFutileRetries || o.HasFutileRetries
 	v.URLs, v.Ended = max(v.URLs, o.URLs), v.Ended+o.Ended
 	if o.InFlight+o.Successes+o.Failures > 0 { // otherwise it may only be searching the disk queue
 		v.Limit = max(v.Limit, o.Limit, v.InFlight)

@@ -245,6 +245,12 @@ func readMicros(r *wire.Reader) time.Duration {
 	return time.Duration(r.Int(1<<50)) * time.Microsecond
 }
 
+// TimedOut reports whether the receiver was too slow, for the attempt or for a gateway in front of it.
+func (a *Attempt) TimedOut() bool {
+	code, _, _ := strings.Cut(a.Error, ":")
+	return code == "timeout" || a.HTTPStatus == 504
+}
+
 // Headers returns the names and values in ResponseHeaders.
 func (a *Attempt) Headers() iter.Seq2[string, string] {
 	return func(yield func(name, value string) bool) {

@@ -45,6 +45,12 @@ type Condition struct {
 	isSummedUp bool   // set by the board; see Scope.sumsUp
 }
 
+// ManyTimeouts suggest an overloaded receiver, for which TimeoutAdvice replaces a kind's advice.
+const (
+	ManyTimeouts  = 30
+	TimeoutAdvice = "If the receiver is overloaded, set its destination's --parallelism to its number of workers: more attempts would add to its load."
+)
+
 // Severity returns the severity that c has in its list.
 func (c *Condition) Severity() Severity {
 	if c.isSummedUp || c.IsMinor {

@@ -127,6 +127,9 @@ func (r *Reporter) reportFailing(s *condition.Survey, explained map[state.Lane]b
 		if streak == nil {
 			continue
 		}
+		if explained[f.Lane] { // by its timeouts
+			continue
+		}
 		subject, text := r.subject(f.Account, f.Name)
 		verb := "destinations get"
 		if !whole.IsFailing {

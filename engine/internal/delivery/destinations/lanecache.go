@@ -38,6 +38,7 @@ type LaneError struct {
 	At         time.Time // when it ended
 
 	hasRetryAfter bool
+	timeouts      uint32 // of all attempts since the lane was cached
 }
 
 // learn caches a lane's name. It decodes record, a delivery of that lane, only on a cache miss.
@@ -72,6 +73,9 @@ func (m *laneCache) failed(l state.Lane, name func() lane.Name, a *delivery.Atte
 	}
 	last.HTTPStatus, last.At = a.HTTPStatus, a.CreatedAt
 	last.hasRetryAfter = a.ResponseHeader("Retry-After") != ""
+	if a.TimedOut() {
+		last.timeouts++
+	}
 	m.current.errors[l] = last
 }
 

@@ -37,6 +37,8 @@ type laneScan struct {
 
 	delayed []scheduler.LaneKey // lanes with a delivery that has been due for throttledAfter
 
+	timeouts map[scheduler.LaneKey]timeoutWatch
+
 	stored []scheduler.LaneKey // lanes with deliveries on disk, whose last attempt in this term has not failed
 }
 
@@ -55,7 +57,7 @@ func (s *Service) UpdateMetrics() {
 	defer s.scanning.Unlock()
 	at, cpuWait := s.core.Now(), s.cpuWait()
 	now := schedbridge.Time(at)
-	w := &laneScan{behind: make(map[scheduler.LaneKey]*Behind)}
+	w := &laneScan{behind: make(map[scheduler.LaneKey]*Behind), timeouts: make(map[scheduler.LaneKey]timeoutWatch)}
 	watches := make(map[scheduler.LaneKey]*watch)
 	s.core.State().Directory().EachSetting(func(set lane.Setting) {
 		if set.Paused && !set.Name.IsURL() {
@@ -82,6 +84,9 @@ func (s *Service) UpdateMetrics() {
 		}
 		if lagOf(v, at) > throttledAfter {
 			w.delayed = append(w.delayed, v.Key)
+		}
+		if watched, ok := s.watchTimeouts(v, at); ok {
+			w.timeouts[v.Key] = watched
 		}
 		if l.pending > 0 || l.inFlight > 0 {
 			w.add(l)

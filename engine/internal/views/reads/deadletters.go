@@ -49,6 +49,7 @@ type DeadLetters struct {
 // A deadCount describes the dead letters of one owner.
 type deadCount struct {
 	n              int
+	timedOut       int // of the company's
 	oldest, newest time.Time
 	raise          string // see raiseDefault; of the first that has one
 	receiver       string // of the company's, if they all have the same; see condition.Condition.Receiver
@@ -74,6 +75,9 @@ func (c *deadCount) addOwn(dir *state.Directory, a account.ID, dead *delivery.De
 		receiver = ""
 	}
 	c.receiver, c.raise = receiver, cmp.Or(c.raise, raiseDefault(dir, a, dead))
+	if n := len(dead.Attempts); n > 0 && dead.Attempts[n-1].TimedOut() {
+		c.timedOut++
+	}
 	c.add(dead.UpdatedAt)
 }
 
@@ -160,7 +164,11 @@ func (d *DeadLetters) Report(s *condition.Survey) (failure error) {
 				Since: c.oldest, Count: int64(c.n), Cause: fmt.Sprintf(format, owner.Name, text), Command: condition.Command("dead-letters list"),
 				LatestAt: c.newest, Receiver: c.receiver,
 			}
-			if c.raise != "" {
+			switch {
+			case c.timedOut >= condition.ManyTimeouts && 2*c.timedOut > c.n:
+				found.Cause += " Most have timed out."
+				found.Advice = condition.TimeoutAdvice + " Then replay or purge them."
+			case c.raise != "":
 				found.Cause += " Sends have run out of " + briefText + "."
 				found.Advice = "Give later sends more attempts, so that they outlast a deploy. Find these with `harepost dead-letters list`, and replay or purge them."
 				found.Command = c.raise
