@@ -75,8 +75,8 @@ func (e *Engine) logLocked(err error) {
 const quiescePoll = 5 * time.Millisecond
 
 // Quiesce prevents new attempts, and waits until those in flight are recorded or ctx ends. A new
-// leader then has no attempt to repeat. Sends are still accepted. Attempts start
-// again after Resume or in the next term.
+// leader then has no attempt to repeat. Sends are still accepted. Attempts start again after Resume
+// or in the next term.
 func (e *Engine) Quiesce(ctx context.Context) error {
 	d := e.dispatcher()
 	d.SetQuiesced(true)

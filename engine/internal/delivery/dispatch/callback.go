@@ -73,12 +73,13 @@ func (w *attempter) captureResponse() {
 // the response, because a stream fails at the deadline.
 func (w *attempter) claimResponse(bytes int, deadline time.Time) bool {
 	d := w.dispatcher
-	for wait := min(time.Until(deadline)/2, maxResponseWait); ; wait -= claimPause {
+	end := time.Now().Add(min(time.Until(deadline)/2, maxResponseWait))
+	for {
 		d.mu.Lock()
 		granted := d.sched.Extend(w.next.Item.ID, int64(bytes))
 		w.extended = w.extended || granted
 		d.mu.Unlock()
-		if granted || wait <= 0 {
+		if granted || !time.Now().Before(end) {
 			return granted
 		}
 		time.Sleep(claimPause)
