@@ -282,6 +282,7 @@ func (m *model) limit() error {
 func (m *model) expectLong() error {
 	if d := m.some(itemInFlight); d != nil && d.k.Destination == 1 { // other lanes keep their tails
 		m.s.ExpectLong(d.item.ID, m.now)
+		m.s.Streams(d.item.ID, m.now)
 	}
 	return nil
 }

@@ -1,7 +1,7 @@
 package scheduler
 
 // queuedFactor is how many times longer than the quickest jobs a job must take to suggest a queue. With
-// 1.5, a receiver with four workers of 1.5 s that responds before it queues runs 9 % of a burst twice.
+// 2, a receiver with four workers of 2 s that responds before it queues repeats 13 % of a burst.
 const queuedFactor = 1.25
 
 // Streams reports that an attempt in flight has got a 2xx, whose body has since lasted for a second.
@@ -24,7 +24,7 @@ func (s *Scheduler) Streams(id ID, now Time) {
 
 // streams is the growth of succeeded, for an attempt of that age which keeps its place in the window.
 func (p *pacer) streams(age Time, inFlight, maxInFlight int32) {
-	if p.phase != climbing || p.mayHaveQueue(age) {
+	if p.phase != climbing || p.hasShortJobs() || p.mayHaveQueue(age) {
 		return
 	}
 	// A success would free its own place, and add another.
@@ -32,6 +32,13 @@ func (p *pacer) streams(age Time, inFlight, maxInFlight int32) {
 	if p.waiting {
 		p.pace += 1000.0 / climbTime // a factor of e every climbTime, if each start is reported
 	}
+}
+
+// hasShortJobs reports whether the latest success was a job that ended soon enough to raise the level
+// itself. That costs a few seconds, and finds the queue of a receiver that responds before it queues.
+func (p *pacer) hasShortJobs() bool {
+	took := milliseconds(p.last)
+	return took >= stallTime && took < slowAfter
 }
 
 // mayHaveQueue reports whether the receiver may lack workers, when an attempt of that age is reported

@@ -65,19 +65,18 @@ func TestStreamsRaiseThePaceAfterAPause(t *testing.T) {
 	}
 }
 
-// A receiver that responds before it queues looks unlimited until its first jobs end.
+// A receiver that responds before it queues looks unlimited until its first jobs end, so these are short.
 func TestStreamsDoNotFloodAReceiverWithFewWorkers(t *testing.T) {
 	const burst = 1000
 	for name, c := range map[string]struct {
 		job           time.Duration
 		respondsFirst bool
-		maxRepeats    int
 	}{
 		"a worker responds, 2 s":  {job: 2 * time.Second},
 		"a worker responds, 3 s":  {job: 3 * time.Second},
 		"responds first, 400 ms":  {job: 400 * time.Millisecond, respondsFirst: true},
 		"responds first, 1500 ms": {job: 1500 * time.Millisecond, respondsFirst: true},
-		"responds first, 2 s":     {job: 2 * time.Second, respondsFirst: true, maxRepeats: burst / 10},
+		"responds first, 2 s":     {job: 2 * time.Second, respondsFirst: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w, runs := newSim(t, 1, Options{LaneConcurrency: 160}), 0
@@ -89,7 +88,7 @@ func TestStreamsDoNotFloodAReceiverWithFewWorkers(t *testing.T) {
 			for range burst {
 				w.send(l, Fresh, 0)
 			}
-			if w.run(1000); len(w.live) > 0 || runs-burst > c.maxRepeats {
+			if w.run(1000); len(w.live) > 0 || runs > burst {
 				t.Errorf("%d jobs are left, and %d runs were repeats", len(w.live), runs-burst)
 			}
 		})
