@@ -48,6 +48,18 @@ func (j *jobServer) start(t *testing.T, e *Engine, a AccountID) DeliveryID {
 	return r.ID
 }
 
+// runOnNewEngine opens an engine, which leads if m is its replica, and waits until it runs a job.
+func (j *jobServer) runOnNewEngine(t *testing.T, o Options, m *member) (*Engine, AccountID, DeliveryID) {
+	e := openEngine(t, o)
+	if o.Replica != nil {
+		m.lead(t)
+	}
+	a := newAccount(t, e)
+	id := j.start(t, e, a)
+	j.awaitRunning(t, 1)
+	return e, a, id
+}
+
 // stepClocks gives o clocks that the returned function moves forward.
 func stepClocks(o *Options) func(*Engine, time.Duration) {
 	var ahead atomic.Int64
@@ -68,13 +80,7 @@ func TestSlowJobIsAbandonedAndRepeatedWithoutUsingAnAttempt(t *testing.T) {
 			if o.DrainTimeout = time.Millisecond; event != "restart" {
 				o.Replica = m
 			}
-			e := openEngine(t, o)
-			if o.Replica != nil {
-				m.lead(t)
-			}
-			a := newAccount(t, e)
-			id := j.start(t, e, a)
-			j.awaitRunning(t, 1)
+			e, a, id := j.runOnNewEngine(t, o, m)
 			j.hold.Store(false)
 			if o.Replica == nil {
 				must.NoError(t, e.Close())

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -135,13 +136,7 @@ func TestStreamingJobIsRepeatedWithoutUsingAnAttempt(t *testing.T) {
 			if o.DrainTimeout = wait; event == "transfer" {
 				o.Replica = m
 			}
-			e := openEngine(t, o)
-			if o.Replica != nil {
-				m.lead(t)
-			}
-			a := newAccount(t, e)
-			id := j.start(t, e, a)
-			j.awaitRunning(t, 1)
+			e, a, id := j.runOnNewEngine(t, o, m)
 			if o.Replica == nil {
 				must.NoError(t, e.Close())
 				e = openEngine(t, o)
@@ -282,6 +277,7 @@ func TestSendsDoNotWaitBehindStreams(t *testing.T) {
 			time.Sleep(200 * time.Millisecond)
 		}
 		time.Sleep(time.Minute)
+		synctest.Wait()
 		for _, id := range ids {
 			if wait := await(t, s.e, s.a, id).Attempts[0].StartedAt.Sub(id.Time()); wait > time.Second {
 				t.Fatalf("a first attempt has waited for %v", wait)

@@ -30,9 +30,12 @@ func (x *exchange) readStream(c *conn, req *Request, res *Result, now, deadline 
 	}
 	x.src.left, x.src.streamTimer = maxStreamBytes, req.StreamTimer
 	x.body.endsWithConn = !x.head.chunked && c.http2 == nil
-	if !x.head.isCaptured() {
+	if x.head.isCaptured() {
+		whole = x.captureBody(req, res, now, deadline)
+	} else {
 		whole = x.keepBody(res, keptBytes(req, res), maxStreamBytes)
-	} else if whole = x.captureBody(req, res, now, deadline); x.bodyErr == nil {
+	}
+	if x.bodyErr == nil { // the capture is full
 		whole, _ = x.drain(res, 0, maxStreamBytes)
 	}
 	res.BodyDuration = time.Since(now)
