@@ -5,6 +5,7 @@ import (
 	"container/heap"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2"
 
@@ -54,6 +55,7 @@ type lister struct {
 	lower     delivery.ID // inclusive
 	upper     delivery.ID // exclusive
 
+	dir     *Directory
 	snap    *pebble.Snapshot
 	sources sourceHeap
 	guide   *appGuide // nil if no index helps
@@ -74,14 +76,17 @@ func (l *lister) list(s *State, a account.ID, after delivery.ID) (err error) {
 	if l.filter.Wants(delivery.Queued) {
 		l.addInMemory(&s.inMemory, a)
 	}
-	l.snap = s.db.NewSnapshot()
+	l.dir, l.snap = s.dir, s.db.NewSnapshot()
 	defer l.snap.Close()
 	if a == account.All {
-		err = errors.Join(l.addSpace(s.dir, keys.SpaceRow), l.addSpace(s.dir, keys.SpaceLateRow))
+		err = errors.Join(l.addUnder([]byte{keys.SpaceRow}), l.addUnder([]byte{keys.SpaceLateRow}))
 	} else {
 		err = l.addAccount(a)
 	}
 	heap.Init(&l.sources)
+	if err == nil {
+		err = l.advance()
+	}
 	if err == nil {
 		err = l.run()
 	}
@@ -130,17 +135,26 @@ func (l *lister) contains(id delivery.ID) bool {
 // lowerOf returns the smallest id that can pass the filter in the range of p, or lastID. The key of
 // a finished delivery says roughly when it last changed.
 func (l *lister) lowerOf(p *keys.Place) delivery.ID {
-	changed := l.filter.UpdatedSince
-	if l.filter.FailedSince.After(changed) {
-		changed = l.filter.FailedSince
-	}
-	switch accepted := delivery.FirstID(changed.Add(-keys.LateAfter)); {
-	case !l.filter.Wants(p.Status), p.Late && p.Day < keys.DayOf(changed.UnixMilli()):
+	switch accepted := delivery.FirstID(l.changedSince().Add(-keys.LateAfter)); {
+	case !l.filter.Wants(p.Status), p.Late && p.Day < l.firstDay():
 		return lastID
 	case p.Status.Final() && !p.Late && compareIDs(accepted, l.lower) > 0:
 		return accepted
 	}
 	return l.lower
+}
+
+// changedSince returns the earliest last change that can pass the filter.
+func (l *lister) changedSince() time.Time {
+	if l.filter.FailedSince.After(l.filter.UpdatedSince) {
+		return l.filter.FailedSince
+	}
+	return l.filter.UpdatedSince
+}
+
+// firstDay returns the first day whose late rows can be in the list.
+func (l *lister) firstDay() uint32 {
+	return keys.DayOf(max(l.changedSince().UnixMilli(), l.lower.UnixMilli()))
 }
 
 // addInMemory adds the first in-memory deliveries of each selected account as a source.
@@ -181,13 +195,19 @@ func (l *lister) addInMemoryList(list *inMemoryList) {
 func (l *lister) addAccount(a account.ID) error {
 	for _, st := range delivery.Statuses {
 		places := []keys.Place{{Account: a, Status: st}}
-		if st.Final() && l.filter.Wants(st) {
-			days, err := lateDays(l.snap, a, st)
+		switch {
+		case !st.Final() || !l.filter.Wants(st):
+		case l.ascending: // any day may have the oldest id
+			days, err := lateDays(l.snap, a, st, l.firstDay())
 			if err != nil {
 				return err
 			}
 			for _, day := range days {
 				places = append(places, keys.Place{Account: a, Status: st, Late: true, Day: day})
+			}
+		default:
+			if err := l.addUnder(keys.LateRows(a, st)); err != nil {
+				return err
 			}
 		}
 		for _, p := range places {
@@ -202,10 +222,16 @@ func (l *lister) addAccount(a account.ID) error {
 	return nil
 }
 
-// addSpace is addAccount for all accounts, in one key space. A single iterator passes the ranges
-// that have rows, with one or two seeks for each. It reads no row, and an empty range costs nothing.
-func (l *lister) addSpace(dir *Directory, space byte) error {
-	it, err := l.snap.NewIter(&pebble.IterOptions{LowerBound: []byte{space}, UpperBound: []byte{space + 1}})
+// addUnder is addRanges for the keys with a prefix.
+func (l *lister) addUnder(prefix []byte) error { return l.addRanges(prefix, keys.Successor(prefix)) }
+
+// addRanges adds a source for each range of rows between two keys, for a list that goes newest first.
+// Of the late rows of an account and status it adds one day, and a placeholder for the earlier days.
+//
+// A single iterator passes the ranges that have rows, with one or two seeks for each. It reads no row,
+// and an empty range costs nothing.
+func (l *lister) addRanges(from, to []byte) error {
+	it, err := l.snap.NewIter(&pebble.IterOptions{LowerBound: from, UpperBound: to})
 	if err != nil {
 		return err
 	}
@@ -218,11 +244,21 @@ func (l *lister) addSpace(dir *Directory, space byte) error {
 		}
 		target = p.AppendRowPrefix(target[:0])
 		switch lower := l.lowerOf(&p); {
-		case compareIDs(p.ID, lower) < 0, !dir.Has(p.Account): // a deleted account is swept in steps
+		case lower == lastID, !l.dir.Has(p.Account): // a deleted account is swept in steps
+		case compareIDs(p.ID, lower) < 0:
+			continue
 		case compareIDs(p.ID, l.upper) >= 0:
 			target = append(target, l.upper[:]...)
+			continue
 		default:
-			l.sources = append(l.sources, &source{place: p, lower: lower})
+			heap.Push(&l.sources, &source{place: p, lower: lower})
+			if p.Late {
+				p.ID = delivery.FirstID(time.UnixMilli(int64(p.Day) * keys.DayMillis))
+				heap.Push(&l.sources, &source{place: p, earlierDays: true})
+			}
+		}
+		if p.Late {
+			target = keys.LateRows(p.Account, p.Status)
 		}
 	}
 	return it.Close()
@@ -265,9 +301,16 @@ func (l *lister) run() error {
 // seekCost is the time of a seek, in rows.
 const seekCost = 3
 
-// advance moves every source into the bounds.
+// advance moves the sources until the one on top has a delivery within the bounds.
 func (l *lister) advance() error {
-	for len(l.sources) > 0 && !l.contains(l.sources[0].place.ID) {
+	for len(l.sources) > 0 && (l.sources[0].earlierDays || !l.contains(l.sources[0].place.ID)) {
+		if l.sources[0].earlierDays {
+			p := heap.Pop(&l.sources).(*source).place
+			if err := l.addRanges(keys.LateRows(p.Account, p.Status), p.AppendRowPrefix(nil)); err != nil {
+				return err
+			}
+			continue
+		}
 		if !l.ascending && l.sources[0].place.ID != l.upper {
 			l.examined += seekCost
 		}

@@ -17,6 +17,10 @@ type source struct {
 
 	inMemory []inMemoryRecord // nil for rows
 
+	// earlierDays marks a placeholder for the late rows of the days before place.Day. Their ids are all
+	// below place.ID, so a list reads those days only when it gets that far.
+	earlierDays bool
+
 	lower delivery.ID
 	it    *pebble.Iterator // opened on first use, which most ranges of a list of all accounts never get
 }

@@ -36,23 +36,23 @@ func (ap *applier) purge(b *writeBatch, c *command.Control) (purged int, err err
 	if w.purged == len(ids) {
 		return w.purged, nil
 	}
-	days, err := ap.deadDays(c)
+	days, err := ap.deadDays(c.Account, keys.DayOf(ids[0].UnixMilli()))
 	if err != nil {
 		return 0, err
 	}
-	for _, day := range days {
-		if err := w.walk(keys.Place{Account: c.Account, Late: true, Day: day}); err != nil {
+	for i := 0; i < len(days) && w.purged < len(ids); i++ {
+		if err := w.walk(keys.Place{Account: c.Account, Late: true, Day: days[i]}); err != nil {
 			return 0, err
 		}
 	}
 	return w.purged, nil
 }
 
-// deadDays returns the days under which the account has late dead letters.
-func (ap *applier) deadDays(c *command.Control) ([]uint32, error) {
+// deadDays returns the days from first on under which an account has late dead letters.
+func (ap *applier) deadDays(a account.ID, first uint32) ([]uint32, error) {
 	var days []uint32
 	for _, st := range deadStatuses {
-		d, err := lateDays(ap.db, c.Account, st)
+		d, err := lateDays(ap.db, a, st, first)
 		if err != nil {
 			return nil, err
 		}

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -58,19 +59,33 @@ func findStored(r pebble.Reader, a account.ID, id delivery.ID) (Stored, error) {
 	return findLate(r, a, id)
 }
 
-// findLate looks under the days on which deliveries of the account ended late.
-func findLate(snap pebble.Reader, a account.ID, id delivery.ID) (Stored, error) {
-	for _, st := range finalStatuses {
-		days, err := lateDays(snap, a, st)
-		if err != nil {
-			return Stored{}, err
-		}
-		for _, day := range days {
-			f, err := findAt(snap, keys.Place{Account: a, Status: st, Late: true, Day: day, ID: id})
-			if !errors.Is(err, pebble.ErrNotFound) {
-				return f, err
+// findLate looks under the days on which deliveries of the account ended late. It begins with the
+// day of the id, because most deliveries end soon, and dead letters may span years.
+func findLate(r pebble.Reader, a account.ID, id delivery.ID) (Stored, error) {
+	prefix := keys.AppendAccount(nil, keys.SpaceLateRow, a)
+	it, err := r.NewIter(&pebble.IterOptions{LowerBound: prefix, UpperBound: keys.Successor(prefix)})
+	if err != nil {
+		return Stored{}, fmt.Errorf("state: late rows: %w", err)
+	}
+	defer it.Close() // the error of each seek is checked
+	const noDay = math.MaxUint32
+	for day := keys.DayOf(id.UnixMilli()); day != noDay; {
+		next := uint32(noDay)
+		for _, st := range finalStatuses {
+			wanted := keys.Place{Account: a, Status: st, Late: true, Day: day, ID: id}
+			if !it.SeekGE(wanted.AppendRow(nil)) {
+				if err := it.Error(); err != nil {
+					return Stored{}, err
+				}
+				break
+			}
+			if found, _ := keys.ParseRow(it.Key()); found == wanted {
+				return findAt(r, wanted)
+			} else if found.Status == st {
+				next = min(next, max(found.Day, day+1))
 			}
 		}
+		day = next
 	}
 	return Stored{}, ErrNotFound
 }
@@ -175,16 +190,15 @@ func findPending(r pebble.Reader, a account.ID, id delivery.ID, n uint32) (Store
 	return f, body, err
 }
 
-// lateDays returns the days under which an account has late deliveries of a status. Retention
-// bounds their number.
-func lateDays(r pebble.Reader, a account.ID, st delivery.Status) ([]uint32, error) {
-	prefix := append(keys.AppendAccount(nil, keys.SpaceLateRow, a), byte(st))
+// lateDays returns the days from first on under which an account has late deliveries of a status.
+func lateDays(r pebble.Reader, a account.ID, st delivery.Status, first uint32) ([]uint32, error) {
+	prefix := keys.LateRows(a, st)
 	it, err := r.NewIter(&pebble.IterOptions{LowerBound: prefix, UpperBound: keys.Successor(prefix)})
 	if err != nil {
 		return nil, fmt.Errorf("state: late days: %w", err)
 	}
 	var days []uint32
-	for ok := it.First(); ok; {
+	for ok := it.SeekGE(binary.BigEndian.AppendUint32(slices.Clip(prefix), first)); ok; {
 		key := it.Key()
 		if len(key) != len(prefix)+4+16 {
 			return nil, errors.Join(fmt.Errorf("state: key %x: malformed", key), it.Close())

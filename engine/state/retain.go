@@ -42,8 +42,7 @@ func (s *State) applyRetain(b *writeBatch, _ *Entry, c command.Retain) error {
 
 func (s *State) dropRows(b *writeBatch, a account.ID, st delivery.Status, bound int64) error {
 	row := append(keys.AppendAccount(nil, keys.SpaceRow, a), byte(st))
-	late := append(keys.AppendAccount(nil, keys.SpaceLateRow, a), byte(st))
-	return s.dropOlder(b, row, late, bound)
+	return s.dropOlder(b, row, keys.LateRows(a, st), bound)
 }
 
 func (s *State) dropBodies(b *writeBatch, a account.ID, cl keys.Class, bound int64) error {
@@ -123,7 +122,7 @@ func (s *State) eachFinished(a account.ID, fn func(bucket []byte) error) error {
 	var onTime, late [][]byte
 	for _, st := range finalStatuses {
 		onTime = append(onTime, append(keys.AppendAccount(nil, keys.SpaceRow, a), byte(st)))
-		late = append(late, append(keys.AppendAccount(nil, keys.SpaceLateRow, a), byte(st)))
+		late = append(late, keys.LateRows(a, st))
 	}
 	for _, cl := range []keys.Class{keys.ClassDone, keys.ClassDead} {
 		onTime = append(onTime, append(keys.AppendAccount(nil, keys.SpaceBody, a), byte(cl)))

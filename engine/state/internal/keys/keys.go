@@ -121,6 +121,11 @@ func (p *Place) AppendRowPrefix(dst []byte) []byte {
 	return binary.BigEndian.AppendUint32(dst, p.Day)
 }
 
+// LateRows returns the prefix of an account's late rows with a status. A day follows it.
+func LateRows(a account.ID, s delivery.Status) []byte {
+	return append(AppendAccount(nil, SpaceLateRow, a), byte(s))
+}
+
 // AppendRow appends the key of the row.
 func (p *Place) AppendRow(dst []byte) []byte { return append(p.AppendRowPrefix(dst), p.ID[:]...) }
 
