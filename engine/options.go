@@ -112,9 +112,12 @@ type Options struct {
 	// counts as a duplicate. Default 24 h.
 	IdempotencyWindow time.Duration
 
-	// RetainFinished and RetainDead are how long finished deliveries and dead
-	// letters stay readable. Default 7 and 30 days.
-	RetainFinished, RetainDead time.Duration
+	// RetainFinished is how long delivered and canceled deliveries stay readable. Default 7 days.
+	RetainFinished time.Duration
+
+	// RetainDead is how long dead letters stay readable. Default 0: until they are replayed or purged.
+	// The dead letter of a message is dropped with that message at the latest.
+	RetainDead time.Duration
 
 	// RetainAudit is how long the entries of the audit trail stay readable. Default 365 days.
 	RetainAudit time.Duration
@@ -260,7 +263,6 @@ func (o *Options) withDefaults() {
 	o.SendsAtOnce = cmp.Or(o.SendsAtOnce, admission.DefaultSendsAtOnce())
 	o.IdempotencyWindow = cmp.Or(o.IdempotencyWindow, 24*time.Hour)
 	o.RetainFinished = cmp.Or(o.RetainFinished, 7*24*time.Hour)
-	o.RetainDead = cmp.Or(o.RetainDead, 30*24*time.Hour)
 	o.RetainAudit = cmp.Or(o.RetainAudit, 365*24*time.Hour)
 	o.DomainsPerAccount = cmp.Or(o.DomainsPerAccount, 1000)
 	o.KeysPerAccount = cmp.Or(o.KeysPerAccount, 100)

@@ -37,6 +37,7 @@ type leapingShop struct {
 func newLeapingShop(t *testing.T, change func(*Options)) *leapingShop {
 	t.Helper()
 	s := &leapingShop{shop: &shop{t: t, opts: testOptions(t, vfs.NewCrashableMem())}}
+	s.opts.RetainDead = 30 * oneDay
 	s.opts.Now, s.opts.FanOut.RetrySchedule = s.clock.now, []time.Duration{time.Hour}
 	s.opts.Logger = slog.New(slog.NewTextHandler(&s.log, nil))
 	if change != nil {

@@ -2,6 +2,7 @@ package command
 
 import (
 	"bytes"
+	"slices"
 
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/delivery"
@@ -37,6 +38,21 @@ type DropHistory struct {
 	Account account.ID
 	Before  delivery.ID // the cutoff of the pass that this command belongs to
 	Drops   []Drop
+}
+
+// Messages returns the range [from, to) of the messages before the cutoff that c drops, or zeros.
+func (c *DropHistory) Messages() (from, to delivery.ID) {
+	compare := func(a, b delivery.ID) int { return bytes.Compare(a[:], b[:]) }
+	var ends []delivery.ID
+	for _, d := range c.Drops {
+		if !d.To.IsZero() && compare(d.To, c.Before) <= 0 {
+			ends = append(ends, d.From, d.To)
+		}
+	}
+	if len(ends) == 0 {
+		return from, to
+	}
+	return slices.MinFunc(ends, compare), slices.MaxFunc(ends, compare)
 }
 
 // A Drop is a group of deletions. The applier skips it if a message in [From, To) has a pending

@@ -12,7 +12,8 @@ import (
 )
 
 // Blockers returns the dead letters that block an account's ordering keys, in pages like Abandoned.
-func (s *State) Blockers(a account.ID, after OrderID, limit int) (dead []delivery.Delivery, next OrderID, err error) {
+// With skipIdle it leaves out the keys behind which no delivery waits, and reads few of those.
+func (s *State) Blockers(a account.ID, after OrderID, limit int, skipIdle bool) (dead []delivery.Delivery, next OrderID, err error) {
 	prefix := keys.AppendAccount(nil, keys.SpaceHeld, a)
 	lower := prefix
 	if after != (OrderID{}) {
@@ -22,10 +23,21 @@ func (s *State) Blockers(a account.ID, after OrderID, limit int) (dead []deliver
 	if err != nil {
 		return nil, next, fmt.Errorf("state: held ordering keys: %w", err)
 	}
-	for ok := it.First(); ok && err == nil && limit > 0; ok = it.Next() {
+	for ok := it.First(); ok && err == nil && limit > 0; {
 		var k OrderID
-		if k, err = parseOrder(it.Key()); err == nil {
+		k, err = parseOrder(it.Key())
+		wanted := k
+		if err == nil && skipIdle {
+			wanted, err = s.nextAwaited(k)
+		}
+		if err != nil || wanted == (OrderID{}) {
+			break
+		}
+		if wanted == k {
 			dead, err = s.appendBlocker(dead, k)
+			ok = it.Next()
+		} else {
+			ok = it.SeekGE(appendOrder(nil, keys.SpaceHeld, wanted))
 		}
 		limit--
 		if limit == 0 {
@@ -36,6 +48,15 @@ func (s *State) Blockers(a account.ID, after OrderID, limit int) (dead []deliver
 		return nil, OrderID{}, fmt.Errorf("state: held ordering keys: %w", err)
 	}
 	return dead, next, nil
+}
+
+// nextAwaited returns the account's first order from k on in which a delivery waits, or zero.
+func (s *State) nextAwaited(k OrderID) (OrderID, error) {
+	key, err := s.db.FirstKey(appendOrder(nil, keys.SpaceTurn, k), keys.Successor(keys.AppendAccount(nil, keys.SpaceTurn, k.Account)))
+	if len(key) < keys.OrderBytes {
+		return OrderID{}, err
+	}
+	return parseOrder(key[:keys.OrderBytes])
 }
 
 // appendBlocker appends the dead letter that blocks an ordering key, unless it has just gone.

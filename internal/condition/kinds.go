@@ -1,6 +1,9 @@
 package condition
 
-import "slices"
+import (
+	"slices"
+	"time"
+)
 
 // A Severity says how urgent a condition is.
 type Severity string
@@ -157,6 +160,9 @@ var (
 		"Correct the publisher's subject, or delete the consumer and correct subject= in the source's URL."})
 )
 
+// DeadLetterNews is how long a dead letter causes a condition by itself. It is kept for longer.
+const DeadLetterNews = 30 * 24 * time.Hour
+
 // The conditions of an account's deliveries.
 var (
 	AccountSuspended = declare(Kind{"account_suspended", Notice, Account, false, "account", "Account suspended",
@@ -178,7 +184,7 @@ var (
 	OrderBlocked = declare(Kind{"order_blocked", Warning, Account, false, "order", "Order blocked",
 		"Repair the receiver and replay the failed delivery, or purge it to let the others go."})
 	DeadLetters = declare(Kind{"dead_letters", Warning, Account, false, "dead_letters", "Dead letters",
-		"Replay them once the receiver works, or purge them."})
+		"Replay them once the receiver works, or purge them. Only those of the last 30 days are counted."})
 	MessagesRefused = declare(Kind{"messages_refused", Warning, Account, false, "send", "Messages refused",
 		"Correct the sender, and send again what was refused; the server's log names requests. This ends 24 hours after the last refusal."})
 	QueuePaused = declare(Kind{"queue_paused", Notice, Account, false, "queue", "Queue paused",

@@ -112,7 +112,7 @@ func (h *Handlers) deadLetterRoutes() []web.Route {
 	return []web.Route{
 		{Method: "GET", Path: "/v1/dead-letters", Access: Account, Scope: web.Read, Handle: h.ListDeadLetters, Flags: AcrossAccounts, Doc: web.Doc{
 			ID: "listDeadLetters", Tag: "Dead letters and control", Summary: "List dead letters, newest first",
-			Description: "Lists deliveries with the status `dead_letter` or `rejected`. They are kept with their payloads until retention or a purge removes them.",
+			Description: "Lists deliveries with the status `dead_letter` or `rejected`. By default, those of sends are kept with their payloads until they are replayed or purged.",
 			Params:      withFilters("Limit", "Cursor", "DeadStatus"), Out: web.Out(200, "DeliveryPage", "A page of results"),
 		}},
 		{Method: "DELETE", Path: "/v1/dead-letters", Access: Account, Scope: web.Full, Handle: h.PurgeDeadLetters, Flags: web.DryRun, Doc: web.Doc{

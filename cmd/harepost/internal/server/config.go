@@ -264,7 +264,6 @@ func (c *Cmd) checkNumbers() (mistakes []error) {
 	}{
 		{"idempotency-window", c.IdempotencyWindow, time.Second},
 		{"retention-finished", c.RetentionFinished, time.Second},
-		{"retention-dead", c.RetentionDead, time.Second},
 		{"retention-audit", c.RetentionAudit, time.Second},
 		{"idle-timeout", c.IdleTimeout, time.Second},
 		{"drain-delay", c.DrainDelay, 0},
@@ -281,6 +280,8 @@ func (c *Cmd) checkNumbers() (mistakes []error) {
 		"--max-connections-per-address must not be negative (0 is no limit), not %d", c.MaxAddressConnections)
 	refuseIf(c.MaxTimeout != 0 && (c.MaxTimeout < time.Second || c.MaxTimeout > 2*time.Hour),
 		"--max-timeout must be from 1s to 2h (0 is 30s, and 15m for schedules and under /v2), not %s", c.MaxTimeout)
+	refuseIf(c.RetentionDead != 0 && c.RetentionDead < time.Second,
+		"--retention-dead must be at least 1s (0 is until a replay or a purge), not %s", c.RetentionDead)
 	refuseIf(c.RetentionPayload < 0,
 		"--retention-payload must not be negative (0 is as long as the delivery), not %s", c.RetentionPayload)
 	refuseIf(c.MaxDataBytes != 0 && c.MaxDataBytes < MinDataBytes,

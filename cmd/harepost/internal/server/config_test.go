@@ -74,6 +74,9 @@ func TestClusterWarnings(t *testing.T) {
 }
 
 func TestDurationFlagsAcceptDays(t *testing.T) {
+	if c := mustParseServe(t, "--data-dir", "x"); c.RetentionDead != 0 {
+		t.Errorf("--retention-dead is %s by default", c.RetentionDead)
+	}
 	if c := mustParseServe(t, "--data-dir", "x", "--retention-dead", "90d"); c.RetentionDead != 90*24*time.Hour {
 		t.Errorf("--retention-dead 90d: %s", c.RetentionDead)
 	}

@@ -21,6 +21,10 @@ const (
 	// blockersPerRead bounds one read, because a read delays a shutdown or a snapshot.
 	blockersPerRead = 256
 
+	// An account may have millions of blocked keys that are never used again. After maxIdleReads, a walk
+	// therefore skips the keys behind which no delivery waits.
+	maxIdleReads = 4
+
 	// A search for blocked endpoints that passes more than maxFresh accounts and ordering keys is
 	// reused for restFactor times as long as it took, as the board does with conditions.
 	maxFresh   = 1000
@@ -60,10 +64,11 @@ func blockOf(st *state.State, a account.ID, ep *fanout.Endpoint, line *inorder.L
 
 // eachBlocker calls fn, outside a read, with the dead letters that block an account's ordering keys.
 func (s *Service) eachBlocker(a account.ID, fn func(*delivery.Delivery) error) error {
-	for after, more := (state.OrderID{}), true; more; more = after != (state.OrderID{}) {
+	var after state.OrderID
+	for reads := 0; reads == 0 || after != (state.OrderID{}); reads++ {
 		var page []delivery.Delivery
 		err := errors.Join(s.core.Err(), s.core.Read(func(st *state.State) (err error) {
-			page, after, err = st.Blockers(a, after, blockersPerRead)
+			page, after, err = st.Blockers(a, after, blockersPerRead, reads >= maxIdleReads)
 			return err
 		}))
 		for i := 0; i < len(page) && err == nil; i++ {

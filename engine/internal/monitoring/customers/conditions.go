@@ -291,6 +291,9 @@ func (s *Service) ReportOrders(sv *condition.Survey) error {
 			})
 			steps -= waiting
 			sv.Examined(waiting / 10) // a step costs far less than a lookup
+			if waiting == 0 && sv.Now.Sub(d.UpdatedAt) > condition.DeadLetterNews {
+				return err
+			}
 			behind := "the next send with it will wait"
 			if waiting > 0 {
 				behind = countText(waiting, limit, "delivery waits", "deliveries wait") + " behind it"

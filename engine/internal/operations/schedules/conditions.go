@@ -177,7 +177,8 @@ func (s *Service) failedRuns(a account.ID, v *record.Schedule) (planned []time.T
 		if err != nil {
 			return nil, err
 		}
-		if status == delivery.Delivered {
+		// A run that is gone was most likely delivered, and an earlier dead letter outlasts it.
+		if status == delivery.Delivered || status == 0 && !r.Delivery.IsZero() {
 			break
 		}
 		isInFirstAttempt := status == delivery.Queued && s.isRunning(r.Delivery)

@@ -28,10 +28,9 @@ func (s *Service) DropExpired(ctx context.Context, st *state.State) error {
 
 func (s *Service) dropExpiredDeliveries(ctx context.Context, st *state.State, now time.Time) error {
 	bound := func(age time.Duration) int64 { return now.Add(-age).Truncate(retainStep).UnixMilli() }
-	pass := cutoffs{
-		finished:    bound(s.periods.Finished),
-		dead:        bound(s.periods.Dead),
-		idempotency: bound(s.periods.Idempotency),
+	pass := cutoffs{finished: bound(s.periods.Finished), idempotency: bound(s.periods.Idempotency)}
+	if s.periods.Dead > 0 {
+		pass.dead = bound(s.periods.Dead)
 	}
 	if s.periods.Payload > 0 {
 		pass.bodies = bound(s.periods.Payload)
@@ -46,7 +45,7 @@ func (s *Service) dropExpiredDeliveries(ctx context.Context, st *state.State, no
 	return err
 }
 
-// cutoffs are the times before which a pass drops data, in Unix milliseconds.
+// cutoffs are the times before which a pass drops data, in Unix milliseconds. 0 drops nothing.
 type cutoffs struct{ finished, dead, idempotency, bodies int64 }
 
 func (s *Service) dropBefore(ctx context.Context, st *state.State, pass cutoffs) error {
@@ -76,7 +75,11 @@ func (s *Service) dropBefore(ctx context.Context, st *state.State, pass cutoffs)
 		}))
 	}
 	if rows >= 0 {
-		reportDrop(s.core, meter.DroppedForAge, rows, time.UnixMilli(pass.finished), "dead_letters_until", time.UnixMilli(pass.dead).UTC())
+		var more []any
+		if pass.dead > 0 {
+			more = []any{"dead_letters_until", time.UnixMilli(pass.dead).UTC()}
+		}
+		reportDrop(s.core, meter.DroppedForAge, rows, time.UnixMilli(pass.finished), more...)
 	}
 	if bodies >= 0 {
 		reportDrop(s.core, meter.DroppedBodies, bodies, time.UnixMilli(pass.bodies))

@@ -10,4 +10,8 @@
 // drops an account's expired rows of one status without reading them. At the size limit, each account
 // gets its own cutoff time, computed from Pebble's size estimates. The applications of an account
 // share the account's key ranges, and therefore share its cutoff.
+//
+// The dead letters of sends and of messages share their key ranges too, and by default only the latter
+// expire. So these are purged one by one, just before their messages are dropped. That reads only the
+// dead letters that are as old as those messages.
 package retention

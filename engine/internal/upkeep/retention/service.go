@@ -17,7 +17,7 @@ const Interval = time.Minute
 // Periods specify how long each kind of data is kept.
 type Periods struct {
 	Finished    time.Duration // delivered and canceled deliveries
-	Dead        time.Duration // dead letters
+	Dead        time.Duration // dead letters; 0 keeps them
 	Payload     time.Duration // bodies of finished deliveries, and payloads that have arrived; 0 keeps them
 	Idempotency time.Duration // idempotency keys
 	Messages    time.Duration // messages and their attempts; 0 keeps them

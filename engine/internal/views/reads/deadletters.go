@@ -29,7 +29,7 @@ const (
 	maxSamples = 100
 )
 
-// DeadLetters reports each account's dead letters, separately for the company that owns the account and
+// DeadLetters reports each account's recent dead letters, separately for the company that owns the account and
 // for the company's customers. It is safe for concurrent use.
 //
 // No index tells the two apart, and customers may have millions. So it remembers some of the company's,
@@ -206,7 +206,7 @@ func (d *DeadLetters) count(s *condition.Survey, a account.ID) (_ deadCounts, is
 			p.counted, p.endedAt = p.counting, s.Now
 		}
 	}
-	sampled, sampleErr := d.countSamples(a, p)
+	sampled, sampleErr := d.countSamples(s, a, p)
 	counts := deadCounts{larger(sampled, newest.company), larger(p.counted.customers, larger(p.counting.customers, newest.customers))}
 	if len(p.samples) == maxSamples { // there may be more
 		counts.company = larger(counts.company, larger(p.counted.company, p.counting.company))
@@ -214,11 +214,16 @@ func (d *DeadLetters) count(s *condition.Survey, a account.ID) (_ deadCounts, is
 	return counts, !p.endedAt.IsZero(), errors.Join(err, sampleErr)
 }
 
+// recentDead selects the dead letters that count. A list reads no older ones for it.
+func recentDead(s *condition.Survey) *delivery.Filter {
+	return &delivery.Filter{Dead: true, UpdatedSince: s.Now.Add(-condition.DeadLetterNews)}
+}
+
 // countPage adds a page of dead letters to counts, and returns where the next page begins.
 func (d *DeadLetters) countPage(s *condition.Survey, a account.ID, after delivery.ID, counts *deadCounts, p *deadPass) (next delivery.ID, err error) {
 	var page delivery.Page
 	err = d.core.Read(func(st *state.State) (err error) {
-		page, err = st.List(a, &delivery.Filter{Dead: true}, after, deadPerPage)
+		page, err = st.List(a, recentDead(s), after, deadPerPage)
 		// A resend of release 0.2.0 is a delivery of its own, and leaves the failed one as it is.
 		page.Deliveries = slices.DeleteFunc(page.Deliveries, func(dead delivery.Delivery) bool {
 			if isTest(a, &dead) {
@@ -246,13 +251,14 @@ func (d *DeadLetters) countPage(s *condition.Survey, a account.ID, after deliver
 	return page.Next, err
 }
 
-// countSamples drops the samples that were replayed or purged, and counts the others.
-func (d *DeadLetters) countSamples(a account.ID, p *deadPass) (c deadCount, err error) {
+// countSamples drops the samples that are old, or were replayed or purged, and counts the others.
+func (d *DeadLetters) countSamples(s *condition.Survey, a account.ID, p *deadPass) (c deadCount, err error) {
 	wasFull := len(p.samples) == maxSamples
 	err = d.core.Read(func(st *state.State) error {
 		for id := range p.samples {
 			found, err := st.Find(a, id)
-			if errors.Is(err, state.ErrNotFound) || err == nil && !found.Status.Dead() {
+			isOld := found.Row.UpdatedAt < recentDead(s).UpdatedSince.UnixMilli()
+			if errors.Is(err, state.ErrNotFound) || err == nil && (isOld || !found.Status.Dead()) {
 				delete(p.samples, id)
 				continue
 			} else if err != nil {

@@ -167,13 +167,11 @@ func listsPending(series []byte) bool { return class(series[listEnd]) <= sending
 // planMessages drops all data of the messages before p.forgotten, except for the messages that have a
 // pending delivery. Each run of consecutive finished messages becomes one drop.
 func (p *planner) planMessages(prefixes [][]byte) {
-	for from := (delivery.ID{}); compareIDs(from, p.forgotten) < 0 && p.err == nil; {
-		from = p.skipPending(from, p.forgotten)
-		to := p.firstPending(from, p.forgotten)
-		if to == from {
-			from = nextID(from) // skip a pending delivery whose message is not stored
-			continue
+	for from := (delivery.ID{}); p.err == nil; {
+		if from = p.firstFinished(prefixes, from, p.forgotten); from == p.forgotten {
+			return
 		}
+		to := p.firstPending(from, p.forgotten)
 		if p.cutoffs.EventIDs {
 			to = p.addEventIDs(from, to)
 		}
