@@ -66,6 +66,12 @@ type Attempt struct {
 	CallbackID, FailureCallbackID ID
 }
 
+// Succeeded reports whether the receiver has accepted the request.
+func (a Attempt) Succeeded() bool { return a.Outcome == OutcomeDelivered }
+
+// IsFinalFailure reports whether the attempt has failed, and has planned no retry.
+func (a Attempt) IsFinalFailure() bool { return !a.Succeeded() && a.NextAttemptAt.IsZero() }
+
 // AppendAttempt appends the encoding of a. Times are kept in milliseconds,
 // durations in microseconds.
 func AppendAttempt(dst []byte, a *Attempt) []byte {

@@ -28,33 +28,58 @@ const (
 	// A large response waits up to maxResponseWait for its claim, and asks again after claimPause.
 	maxResponseWait, claimPause = 10 * time.Second, 10 * time.Millisecond
 
+	// A callback waits for a pending replay for as long again as that has taken, within these bounds.
+	minReplayWait, maxReplayWait = time.Second, 10 * time.Minute
+
 	// maxLargeReports bounds the commands with large bodies that are being built or wait for the log.
 	// The scheduler's claims cannot, because they end before the command is queued.
 	maxLargeReports = 4
 )
 
-// isOutdatedCallback reports whether the current callback reports a permanent failure that a replay
-// has since undone. The replay has callbacks of its own.
-func (w *attempter) isOutdatedCallback() bool {
+// checkReplay looks at the delivery of the current callback, if that reports a permanent failure. The
+// callback is outdated once a replay has had a result of its own. It waits while a replay is pending,
+// because a replay that is canceled reports nothing.
+func (w *attempter) checkReplay() (isOutdated bool, err error) {
 	rec := &w.record
 	id, err := delivery.ParseID(rec.CallbackOf)
 	if err != nil || rec.QStash.Enabled {
-		return false
+		return false, nil
 	}
-	var beforeReplay []delivery.Attempt
-	_ = w.opts.Core.Read(func(st *state.State) error { // if its delivery is gone or unreadable, the callback is sent
-		source, err := st.Find(account.ID(rec.Account), id)
-		if err != nil || !source.Row.Replayed {
-			return err
+	var source state.Stored
+	var attempts []delivery.Attempt
+	_ = w.opts.Core.Read(func(st *state.State) (err error) { // if its delivery is gone or unreadable, the callback is sent
+		if source, err = st.Find(account.ID(rec.Account), id); err == nil && source.Row.Replayed {
+			attempts, err = source.Row.DecodeAttempts()
 		}
-		attempts, err := source.Row.DecodeAttempts()
-		beforeReplay = attempts[:min(source.Row.Base, len(attempts))]
 		return err
 	})
-	return slices.ContainsFunc(beforeReplay, func(a delivery.Attempt) bool {
-		isFinalFailure := a.Outcome != delivery.OutcomeDelivered && a.NextAttemptAt.IsZero()
-		return a.FailureCallbackID == rec.ID || a.CallbackID == rec.ID && isFinalFailure
+	reported := slices.IndexFunc(attempts, func(a delivery.Attempt) bool {
+		return a.FailureCallbackID == rec.ID || a.CallbackID == rec.ID && a.IsFinalFailure()
 	})
+	if reported < 0 {
+		return false, nil
+	}
+	isOutdated = slices.ContainsFunc(attempts[reported+1:], func(a delivery.Attempt) bool {
+		return a.Succeeded() || !a.FailureCallbackID.IsZero() || !a.CallbackID.IsZero() && a.IsFinalFailure()
+	})
+	if isOutdated || source.Status.Final() {
+		return isOutdated, nil
+	}
+	return false, w.waitForReplay(time.UnixMilli(source.Row.ReplayDue))
+}
+
+// waitForReplay moves the current attempt to a later time, which uses up no attempt. It returns
+// state.ErrNotFound, as for any delivery that has moved.
+func (w *attempter) waitForReplay(began time.Time) error {
+	now := w.opts.Core.Timestamp()
+	due := now.Add(min(max(now.Sub(began).Abs(), minReplayWait), maxReplayWait))
+	move := command.Amend{
+		Account: account.ID(w.record.Account), At: now.UnixMilli(),
+		Amendments: []command.Amendment{{ID: w.record.ID, Due: due.UnixMilli()}},
+	}
+	// After an error this node does not lead or has stopped, and the next leader makes the attempt.
+	_ = w.opts.Core.Log.AppendLater(w.dispatcher.term, command.AppendAmend(nil, &move), nil)
+	return state.ErrNotFound
 }
 
 // captureResponse makes the transport keep the response for the callbacks of the current send.

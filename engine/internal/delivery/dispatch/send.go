@@ -24,9 +24,13 @@ func (w *attempter) resolveSend() (err error) {
 			return errUndecided
 		}
 	}
-	if rec.CallbackOf != "" && w.isOutdatedCallback() {
-		w.route.ending = callbackOutdated
-		return nil
+	if rec.CallbackOf != "" {
+		if isOutdated, err := w.checkReplay(); err != nil {
+			return err
+		} else if isOutdated {
+			w.route.ending = callbackOutdated
+			return nil
+		}
 	}
 	if err := w.takePayload(); err != nil {
 		return err
