@@ -110,14 +110,15 @@ func (ev *event) addTo(hour, minute *bucket) {
 	hour.accepted += ev.accepted
 	minute.accepted += ev.accepted
 	switch {
+	case ev.Succeeded && ev.Repeated:
 	case ev.Succeeded:
 		hour.delivered++
 		minute.delivered++
-	case ev.Status.Dead():
+	case ev.Status.Dead() && !ev.Repeated:
 		hour.failed++
 		minute.failed++
 		fallthrough
-	case ev.Status == delivery.Retrying, ev.Status == delivery.Delivered:
+	case ev.Status.Dead(), ev.Status == delivery.Retrying, ev.Status == delivery.Delivered:
 		hour.failedAttempts++
 		minute.failedAttempts++
 	}
