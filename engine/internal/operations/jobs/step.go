@@ -80,12 +80,12 @@ func (s *Service) commitStep(ctx context.Context, term uint64, w *work, j *job.J
 		last, err = s.stepDeletion(ctx, term, w)
 		return 0, last, err
 	}
+	if j.Kind == job.Change {
+		return s.stepChange(ctx, term, w, j, limit)
+	}
 	page, err := s.page(walkFrom(j.After, j.Kind == job.Replay), j.Account, &j.Filter, j.After, limit)
 	if err != nil {
 		return 0, false, err
-	}
-	if j.Kind == job.Change {
-		return s.stepChange(ctx, term, w, page)
 	}
 	return s.stepControl(ctx, term, j, page)
 }
