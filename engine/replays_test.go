@@ -6,7 +6,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/engine/internal/stored/protocol"
 	"github.com/harepost/harepost/internal/queue"
 	"github.com/harepost/harepost/test/must"
 )
@@ -75,6 +77,38 @@ func TestCallbackOfAFailureWaitsForTheEndOfItsReplay(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestFailedReplayBlocksItsKeyOnlyIfTheSendWasNeverDelivered(t *testing.T) {
+	for path, want := range map[string]string{
+		"/200,409": "rejected delivered", "/200,500": "dead_letter delivered", "/409": "rejected queued",
+	} {
+		t.Run(path[1:], func(t *testing.T) {
+			eachKeeping(t, nil, func(t *testing.T, s keptShop) {
+				id := s.postOnce(path, withKey)
+				s.replay(id)
+				s.replay(id)
+				must.Equal(t, "the send and the next", s.statuses(id, s.postOnce("/200", withKey)), want)
+			})
+		})
+	}
+}
+
+// Release 0.10.0 writes this command, and must find the same state.
+func TestFailedReplayOfADeliveredSendBlocksItsKeyUnderTheLastProtocol(t *testing.T) {
+	eachKeeping(t, nil, func(t *testing.T, s keptShop) {
+		id := s.postOnce("/200,409", withKey)
+		replay := command.Control{Kind: JobReplay, Account: s.a, At: s.e.Now().UnixMilli(), IDs: []DeliveryID{id}}
+		s.check(s.e.core.Propose(t.Context(), s.e.core.Term(), command.AppendControl(nil, &replay)))
+		s.after(time.Second)
+		s.keep()
+		next := s.postOnce("/200", withKey)
+		must.Equal(t, "the send and the next", s.statuses(id, next), "rejected queued")
+		must.Equal(t, "the protocol", s.e.RequiredProtocol(), protocol.Base)
+		s.verify()
+		s.replay(id)
+		must.Equal(t, "after a replay by this release", s.statuses(id, next), "rejected delivered")
+	})
 }
 
 func TestStatisticsCountADeliveryOnceForEachResult(t *testing.T) {

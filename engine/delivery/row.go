@@ -67,6 +67,12 @@ type Row struct {
 	CutShort bool
 }
 
+// WasDelivered reports whether an attempt has succeeded. Malformed attempts have not.
+func (w *Row) WasDelivered() bool {
+	attempts, err := w.DecodeAttempts()
+	return err == nil && slices.ContainsFunc(attempts, Attempt.Succeeded)
+}
+
 // Amended notes the changes that were requested for a delivery. They are numbered from 1, as its
 // revisions. An attempt stores the revision that it has read, so its record shows whether a change
 // has overtaken it.

@@ -101,8 +101,8 @@
 // flight is still recorded. A lower parallelism takes effect as heads finish.
 //
 // If the head of an ordering key becomes a dead letter, it remains the head, unless it has
-// SkipFailed. The ordering key is then blocked until that delivery is replayed successfully or
-// purged.
+// SkipFailed or was delivered before a replay. The ordering key is then blocked until that delivery
+// is replayed successfully or purged.
 //
 // Retention drops key ranges without reading them, and so may drop a dead letter that blocks an
 // ordering key. [State.Abandoned] finds such ordering keys, so that a command can unblock them.

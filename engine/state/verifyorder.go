@@ -21,7 +21,7 @@ func (v *verifier) verifyOrdered(f *Stored, rec *delivery.Record, next int64) er
 		return nil
 	}
 	h := row.head(f.Row.OrderNumber)
-	mustBlock := f.Status.Dead() && !rec.SkipFailed && !k.isQueue() && !rec.OfMessage()
+	mustBlock := f.Status.Dead() && !rec.SkipFailed && !k.isQueue() && !rec.OfMessage() && !f.Row.WasDelivered()
 	switch {
 	case mustBlock && (h == nil || !h.held || h.place(k.Account) != f.place):
 		v.report.addFinding("%s is a dead letter but does not block its ordering key", rec.ID)
