@@ -120,7 +120,7 @@ func (e *Engine) reportNode(s *condition.Survey) error {
 	case d.TotalBytes > 0 && float64(d.TotalBytes-d.FreeBytes) > maxStorageShare*float64(d.TotalBytes):
 		add(condition.StorageLow, 1, purge, "The disk has only %s free of %s.", phrase.Bytes(d.FreeBytes), phrase.Bytes(d.TotalBytes))
 	case d.LimitBytes > 0 && float64(d.DataBytes) > maxStorageShare*float64(d.LimitBytes):
-		add(condition.StorageLow, 1, purge, "The data takes %s of --max-data-bytes %s, above which finished deliveries are deleted early.", phrase.Bytes(d.DataBytes), phrase.Bytes(d.LimitBytes))
+		add(condition.StorageLow, 1, purge, "The data takes %s of --max-data-bytes %s, above which finished deliveries and messages are deleted early, and then dead letters.", phrase.Bytes(d.DataBytes), phrase.Bytes(d.LimitBytes))
 	}
 	return nil
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/internal/condition"
+	"github.com/harepost/harepost/test/harnesstest"
 	"github.com/harepost/harepost/test/must"
 )
 
@@ -166,6 +167,35 @@ func TestDeadLetterThatHasOutlivedItsMessageIsDroppedAfterAStart(t *testing.T) {
 		s.restart()
 		s.age(0)
 		must.Equal(t, "the dead letters", s.statuses(orphan, send), "gone dead_letter")
+	})
+}
+
+func TestSizeLimitDropsDeadLettersLastAndSaysSo(t *testing.T) {
+	harnesstest.Long(t)
+	eachKeeping(t, func(o *Options) { o.MaxDataBytes, o.LogBytes = 5<<20, 1<<20 }, func(t *testing.T, s keptShop) {
+		advice := ""
+		flood := func(path string) { // 8 MB
+			for i := range 250 {
+				send := sendTo(s.at(1, path), noise(i, 32<<10))
+				if _, err := s.e.Send(t.Context(), s.a, send); !errors.Is(err, ErrStorageFull) {
+					s.check(err)
+				}
+				elapse(time.Second)
+				low := s.e.Conditions().Local()
+				for _, c := range low.Of(condition.StorageLow) {
+					advice = c.Cause
+				}
+			}
+			s.keep()
+		}
+		dead, delivered := s.postOnce("/500", nil), s.postOnce("/200", nil)
+		flood("/200")
+		must.Equal(t, "after delivered sends", s.statuses(dead, delivered), "dead_letter gone")
+		flood("/404")
+		must.Equal(t, "after dead letters", s.statuses(dead), "gone")
+		if !strings.HasSuffix(advice, "deleted early, and then dead letters.") {
+			t.Errorf("the warning is %q", advice)
+		}
 	})
 }
 

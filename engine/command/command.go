@@ -26,6 +26,7 @@ import (
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/internal/stored/codec"
+	"github.com/harepost/harepost/engine/internal/stored/protocol"
 	"github.com/harepost/harepost/engine/internal/stored/wire"
 )
 
@@ -359,12 +360,16 @@ func ReadDropBodies(r *wire.Reader) (c DropBodies, err error) { return decode(r,
 type Trim struct {
 	First, Last account.ID
 	Accepted    int64 // Unix milliseconds
+	KeepDead    bool  // except the dead letters
 }
 
 func trimFields(c *codec.Coder, v *Trim) {
 	codec.ID(c, &v.First)
 	codec.ID(c, &v.Last)
 	c.Int64(&v.Accepted)
+	if c.Optional(1, protocol.Release0_11, "keeping dead letters at the size limit", v.KeepDead) && c.Decoding() {
+		v.KeepDead = true
+	}
 }
 
 // AppendTrim appends the command.

@@ -62,6 +62,7 @@ func otherLayouts() map[string][]byte {
 		"amend-keep":   AppendAmend(nil, &Amend{Account: 5, At: 7, Amendments: []Amendment{{ID: delivery.ID{6}, Due: 7}}, KeepRetries: true}),
 		"erase-no-job": AppendErase(nil, &Erase{Account: 5, At: 8, Messages: []delivery.ID{{6}}}),
 		"control-ids":  AppendControl(nil, &Control{Kind: job.Purge, Account: 5, At: 7, IDs: []delivery.ID{{6}, {7}}}),
+		"trim-keep":    AppendTrim(nil, &Trim{First: 5, Last: 5, Accepted: 7, KeepDead: true}),
 		"queue-key":    AppendPutQueue(nil, &PutQueue{Account: 5, Name: "mail", At: 6, Change: queue.Change{KeyID: 7}}),
 	}
 }

@@ -122,7 +122,7 @@ func (l *leader) dropOldData(a account.ID) {
 	case 1:
 		l.propose(command.AppendDropBodies(nil, &command.DropBodies{Last: a, Before: before}))
 	case 2:
-		l.propose(command.AppendTrim(nil, &command.Trim{First: a, Last: a, Accepted: before}))
+		l.propose(command.AppendTrim(nil, &command.Trim{First: a, Last: a, Accepted: before, KeepDead: l.has(protocol.Release0_11) && l.oneIn(2)}))
 	case 3:
 		cutoffs := HistoryCutoffs{Before: before, Expired: l.now, Arrived: l.now, EventIDs: l.oneIn(2)}
 		_, err := l.state.PlanDropHistory(a, cutoffs, func(c *command.DropHistory) error {

@@ -106,6 +106,9 @@ func (s *State) applyTrim(b *writeBatch, _ *Entry, c command.Trim) error {
 	cut := delivery.FirstID(time.UnixMilli(c.Accepted))
 	for _, a := range s.accountsBetween(c.First, c.Last) {
 		err := s.eachFinished(a, func(bucket []byte) error {
+			if c.KeepDead && keys.IsOfDeadLetters(bucket) {
+				return nil
+			}
 			return s.dropRange(b, bucket, append(bucket[:len(bucket):len(bucket)], cut[:]...))
 		})
 		if err != nil {
@@ -221,6 +224,20 @@ func (s *State) finished(accounts []account.ID, withHistory bool) (*Finished, er
 		return nil, nil
 	}
 	return f, nil
+}
+
+// Split returns the ranges of f without and with dead letters, and whether it has both. They keep the times of f.
+func (f *Finished) Split() (others, dead *Finished, hasBoth bool) {
+	others, dead = new(*f), new(*f)
+	others.ranges, dead.ranges = nil, nil
+	for _, r := range f.ranges {
+		if keys.IsOfDeadLetters(r.bucket) {
+			dead.ranges = append(dead.ranges, r)
+		} else {
+			others.ranges = append(others.ranges, r)
+		}
+	}
+	return others, dead, len(others.ranges) > 0 && len(dead.ranges) > 0
 }
 
 // DiskBytes estimates the disk size of the deliveries accepted before until, in Unix milliseconds.

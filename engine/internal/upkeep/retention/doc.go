@@ -8,8 +8,8 @@
 //
 // Ids begin with a timestamp, and rows are keyed by account, status and id. One range tombstone thus
 // drops an account's expired rows of one status without reading them. At the size limit, each account
-// gets its own cutoff time, computed from Pebble's size estimates. The applications of an account
-// share the account's key ranges, and therefore share its cutoff.
+// gets its own cutoff times, computed from Pebble's size estimates. The applications of an account
+// share the account's key ranges, and therefore share its cutoffs.
 //
 // The dead letters of sends and of messages share their key ranges too, and by default only the latter
 // expire. So these are purged one by one, just before their messages are dropped. That reads only the

@@ -11,7 +11,9 @@ import (
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/coretest"
+	"github.com/harepost/harepost/engine/internal/stored/protocol"
 	"github.com/harepost/harepost/engine/job"
+	"github.com/harepost/harepost/test/must"
 )
 
 // A store is a state that a test fills, one item a second, and trims.
@@ -41,6 +43,12 @@ func deadLetter(s *store, a account.ID, content string) delivery.ID {
 	coretest.Commit(s.t, s.core, command.AppendAttempt(nil,
 		&command.Attempt{Account: a, ID: id, Number: 1, Status: delivery.DeadLetter, UpdatedAt: now.UnixMilli()},
 		&delivery.Attempt{Number: 1, Outcome: delivery.OutcomeFailed, StartedAt: now, CreatedAt: now}))
+	return id
+}
+
+func canceledSend(s *store, a account.ID, content string) delivery.ID {
+	id := pendingSend(s, a, content)
+	coretest.Commit(s.t, s.core, command.AppendControl(nil, &command.Control{Kind: job.Cancel, Account: a, At: s.core.Now().UnixMilli(), IDs: []delivery.ID{id}}))
 	return id
 }
 
@@ -113,6 +121,46 @@ func TestTrimTakesFirstFromTheLargestAccount(t *testing.T) {
 				t.Errorf("the large account has %d of its 5 oldest items, and %d of its 20 newest", oldest, newest)
 			}
 			coretest.Verify(t, s.core)
+		})
+	}
+}
+
+func TestTrimDropsDeadLettersAfterAllOtherHistory(t *testing.T) {
+	for name, add := range map[string]filler{"canceled sends": canceledSend, "messages": message} {
+		t.Run(name, func(t *testing.T) {
+			s := newStore(t)
+			a := coretest.NewAccount(t, s.core)
+			dead, newer := s.fill(a, deadLetter, 60), s.fill(a, add, 60)
+			for step := 0; s.count(a, dead) == len(dead); step++ {
+				if s.trim(); step > 20 || step == 0 && s.count(a, newer[30:]) != 30 {
+					t.Fatalf("step %d has left %d of the newer items", step, s.count(a, newer))
+				}
+			}
+			if others, oldest, newest := s.count(a, newer), s.count(a, dead[:1]), s.count(a, dead[20:]); others != 0 || oldest != 0 || newest != 40 {
+				t.Errorf("%d other items are left, %d of the oldest dead letter, and %d of the 40 newest", others, oldest, newest)
+			}
+			coretest.Verify(t, s.core)
+		})
+	}
+}
+
+// An oldNodeLog is the log of a cluster with a node of the last release.
+type oldNodeLog struct{ core.Log }
+
+func (oldNodeLog) OldestProtocol() (version int, node string) { return protocol.Base, "n2" }
+
+func TestTrimKeepsTheLastProtocolUnlessItCanSpareDeadLetters(t *testing.T) {
+	for name, oldest := range map[string]filler{"beside an older node": deadLetter, "without dead letters": canceledSend} {
+		t.Run(name, func(t *testing.T) {
+			s := newStore(t)
+			if name == "beside an older node" {
+				s.core.Log = oldNodeLog{s.core.Log}
+			}
+			a := coretest.NewAccount(t, s.core)
+			older, newer := s.fill(a, oldest, 60), s.fill(a, canceledSend, 60)
+			s.trim()
+			must.Equal(t, "the oldest and the newer items", []int{s.count(a, older[:5]), s.count(a, newer)}, []int{0, 60})
+			must.Equal(t, "the protocol", coretest.State(s.core).Protocol(), protocol.Base)
 		})
 	}
 }

@@ -68,6 +68,18 @@ func ClassOf(s delivery.Status) Class {
 	return ClassDone
 }
 
+// IsOfDeadLetters reports whether a key or a range's prefix belongs to the rows or bodies of dead letters.
+func IsOfDeadLetters(key []byte) bool {
+	const accountEnd = 1 + 8
+	switch key[0] {
+	case SpaceRow, SpaceLateRow:
+		return delivery.Status(key[accountEnd]).Dead()
+	case SpaceBody, SpaceLateBody:
+		return Class(key[accountEnd]) == ClassDead
+	}
+	return false
+}
+
 // AppendAccount appends the prefix of an account's keys in a key space.
 func AppendAccount(dst []byte, space byte, a account.ID) []byte {
 	return binary.BigEndian.AppendUint64(append(dst, space), uint64(a))
