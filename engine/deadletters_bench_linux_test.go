@@ -68,12 +68,12 @@ func BenchmarkOldDeadLetters(b *testing.B) {
 			measure("list of dead letters", list(a, Filter{Dead: true}))
 			measure("list of all accounts", list(account.All, Filter{}))
 			measure("list of the oldest", list(a, Filter{Dead: true, Until: oldest.Add(time.Hour)}))
-			measure("lookup of a middle one", func() error {
-				if _, err := e.Delivery(b.Context(), a, delivery.FirstID(oldest.AddDate(0, 0, days/2)), ReadOptions{}); days > 0 {
+			if days > 0 {
+				measure("lookup of a middle one", func() error {
+					_, err := e.Delivery(b.Context(), a, delivery.FirstID(oldest.AddDate(0, 0, days/2)), ReadOptions{})
 					return err
-				}
-				return nil
-			})
+				})
+			}
 			measure("retention", func() error {
 				periods := retention.Periods{Finished: 7 * oneDay, Idempotency: oneDay, Messages: 90 * oneDay}
 				return retention.New(e.core, periods).DropExpired(b.Context(), e.state())
