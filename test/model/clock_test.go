@@ -3,6 +3,8 @@ package model
 import (
 	"math/rand/v2"
 	"time"
+
+	"github.com/harepost/harepost/internal/condition"
 )
 
 const (
@@ -28,8 +30,8 @@ func (w *world) systemTime() time.Time {
 
 func (w *world) isAhead() bool { return w.leap.Load() > 0 }
 
-// changeClock makes the clock leap, or corrects it. The longest leap ahead exceeds the retention of
-// dead letters, but not the span of the lists of /api/v1.
+// changeClock makes the clock leap, or corrects it. The longest leap ahead exceeds the time for which
+// dead letters are reported, but not the span of the lists of /api/v1.
 func (w *world) changeClock(rng *rand.Rand) {
 	if w.leap.Load() != 0 {
 		w.setLeap(0)
@@ -50,6 +52,7 @@ func (w *world) setLeap(leap time.Duration) {
 	w.leap.Store(int64(leap))
 	w.causedErrors = append(w.causedErrors, clockError)
 	w.leaptAt, w.misdated = time.Now(), w.misdated || leap > 0
+	w.aged = w.aged || leap.Abs() > condition.DeadLetterNews
 	for _, d := range w.entries {
 		d.due, d.checked = time.Time{}, ""
 	}

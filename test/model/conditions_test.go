@@ -85,11 +85,14 @@ func (w *world) expectConditions() (x expectation) {
 	x.add(false, leapt, "notice clock_doubted")
 	ofCustomers := w.count(func(d *entry) bool { return d.dead() && d.endpoint != nil })
 	own := w.count((*entry).dead) - ofCustomers
-	x.add(own > 0, false, "warning dead_letters", own)
-	x.add(ofCustomers > 0, false, "customer's dead_letters", ofCustomers)
+	for line, count := range map[string]int{"warning dead_letters": own, "customer's dead_letters": ofCustomers} {
+		for recent := 1; recent <= count; recent++ {
+			x.add(recent == count && !w.aged, w.aged, line, recent)
+		}
+	}
 	if d := w.orderingKey.blocker; d != nil {
 		waiting := w.count(func(other *entry) bool { return other.order == d.order && other.pending() })
-		x.add(true, false, "warning order_blocked", d.id, max(waiting, 1))
+		x.add(waiting > 0 || !w.aged, true, "warning order_blocked", d.id, max(waiting, 1))
 	}
 	x.add(w.queue.paused, false, "notice queue_paused jobs", max(w.count((*entry).inQueue), 1))
 

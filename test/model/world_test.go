@@ -49,6 +49,7 @@ type world struct {
 	skipped  atomic.Int64 // see oldWorld.age
 	leaptAt  time.Time    // true time of the last leap
 	misdated bool         // the clock has been ahead, so some data has a date in the future
+	aged     bool         // it has been so far off that dead letters may seem too old for a condition
 	inFlight []*request
 
 	hosts     []*host

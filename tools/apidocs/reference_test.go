@@ -74,7 +74,7 @@ func TestRouteNamesItsCommonParametersAndErrors(t *testing.T) {
 	}
 	_, send, _ := strings.Cut(page, "### POST /v1/send\n")
 	send, _, _ = strings.Cut(send, "\n### ")
-	for _, want := range []string{"| `Idempotency-Key` |", "(#common-parameters): `account_id`.", "| 429 |", "401, 404, 409, 507."} {
+	for _, want := range []string{"| `Idempotency-Key` |", "(#common-parameters): `account_id`.", "| 429 |", "400, 401, 404, 507."} {
 		if !strings.Contains(send, want) {
 			t.Errorf("POST /v1/send lacks %q:\n%s", want, send)
 		}

@@ -119,7 +119,8 @@ func (c *Collector) countResult(e *state.Entry) {
 	}
 	if at.Succeeded {
 		f.forgetSharedLimit()
-		if f.LastSuccess, f.Whole, f.URLs = at.At, (Streak{}), slices.DeleteFunc(f.URLs, isURL); f.isEmpty() {
+		f.LastSuccess, f.Whole, f.URLs = at.At, Streak{}, slices.DeleteFunc(f.URLs, isURL)
+		if f.isEmpty() {
 			delete(r.failing, destination)
 			r.noteSuccess(destination, at.At)
 		}
