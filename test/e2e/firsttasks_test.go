@@ -87,14 +87,14 @@ func TestFirstTasksNameTheirRemedies(t *testing.T) {
 	must.Equal(t, "a timeout of one interval in "+r.Stdout, strings.Contains(r.Stdout, " 5m0s"), true)
 	run("status --strict", "The backups in "+dir)
 
-	// A send with the default number of attempts runs out of them, and the alert has the remedy.
-	const remedy = "harepost policy set --max-attempts 15"
-	runProcess(t, env, "send", own+"/down", "--data", "x", "--base-delay", "100ms", "--wait")
+	// A queue's send with the default number of attempts runs out of them, and the alert has the remedy.
+	const remedy = "harepost policy set --max-attempts 25"
+	runProcess(t, env, "send", own+"/down", "--data", "x", "--base-delay", "100ms", "--queue", "jobs")
 	cmdtest.Eventually(t, remedy, got.String)
 	dead := org.Root().Read("/v1/dead-letters").Only().Text("queue_id")
 	run("deliveries get "+dead, remedy)
 	elsewhere := runProcess(t, []string{"HAREPOST_API_KEY=" + account.Key}, "status", "--url", s.URL)
 	must.Equal(t, "the hint has the server in "+elsewhere.Stdout, strings.Contains(elsewhere.Stdout, "HAREPOST_URL="+s.URL+" "+remedy), true)
-	run("policy set --max-attempts 15")
+	run("policy set --max-attempts 25")
 	must.Equal(t, "the remedy after it was applied", strings.Contains(run("status"), remedy), false)
 }

@@ -102,7 +102,7 @@ func TestMoveKeepsSettingsAndSwitchesAfterTheDrain(t *testing.T) {
 
 	whole := secrets(fmt.Sprintf(`,"oldSecret":%q,"oldSignatureSecret":"hunter2-earlier"`, oldSecret))
 	output += old.run(moveTo(next, whole, "--wait 0s --json"), 1, `"draining"`, `"not_drained"`, "1 message for "+ordered.ID, "1 message for "+refreshed.ID)
-	for path, more := range map[string]string{"/msg": `,"payload":{}`, "/endpoint/erp/send-example": "", "/endpoint/erp/send-test": `,"payload":{}`} {
+	for path, more := range map[string]string{"/msg": `,"payload":{}`, "/endpoint/erp/send-example": "", "/endpoint/erp/send-test": ""} {
 		app.Post(path, `{"eventType":"svix.ping"%s}`, more).Fails(400, "application_moved").Mentions(next.URL())
 	}
 	app.Put("", `{"name":"Shop","uid":"acme","throttleRate":500,"metadata":{"plan":"gold"}}`).Is(200).Has(`{"movedTo":%q}`, next.URL())

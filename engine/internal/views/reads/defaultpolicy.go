@@ -16,7 +16,7 @@ const (
 	briefDelays = 15 * time.Second // at most, in all
 	briefText   = "5 attempts within 15 s"
 
-	moreAttempts = " --max-attempts 15" // which wait for up to three hours
+	moreAttempts = " --max-attempts 25" // a policy also applies to plain sends, which must not get fewer than their default
 )
 
 // raiseDefault returns the command that would have given d more attempts, if it has run out of a default
