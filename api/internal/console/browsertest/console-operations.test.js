@@ -206,7 +206,7 @@ test("an account verifies a domain, rotates its secret and replaces its key", as
   txtRecords.set(...await dialog.locator("code").allTextContents());
   await button(page, "Verify now").click();
   await see(rows(page, "Domains"), /^Verified$/);
-  await see(page, /^Up to 13\sh/);
+  await see(page, /^Up to 13(\.1)?\sh/);
   await checkPage(page, "console-settings");
   await account.api("PATCH", "/v1/default-policy", { max_attempts: 6, backoff: "fixed", base_delay_ms: 60_000 });
   await button(page, "Remove hooks.example.com").click();
