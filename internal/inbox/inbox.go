@@ -3,6 +3,7 @@ package inbox
 
 import (
 	"crypto/subtle"
+	"slices"
 	"time"
 
 	"github.com/harepost/harepost/internal/provider"
@@ -37,6 +38,12 @@ func (in *Inbox) Row() *provider.Provider {
 		return p
 	}
 	return provider.Custom(provider.Rules{Check: "token", Header: "X-Unknown-Provider"})
+}
+
+// RealSecrets returns the provider's secrets without the placeholders. Only these verify and sign.
+func (in *Inbox) RealSecrets() Secrets {
+	p := in.Row()
+	return slices.DeleteFunc(slices.Clone(in.Secrets), func(s Secret) bool { return p.IsPlaceholder(s.Text) })
 }
 
 // A Secret is valid until a rotation has replaced it, and its grace period has ended.

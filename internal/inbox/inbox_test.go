@@ -48,3 +48,16 @@ func TestUnknownProviderRefusesRequests(t *testing.T) {
 	got := in.Row().Receive(&provider.Incoming{Method: "POST", Now: now}, []string{"secret"}, "")
 	must.Equal(t, "refused", got.Refusal != nil, true)
 }
+
+// An earlier release may have stored each of these.
+func TestStoredPlaceholdersAreNoSecrets(t *testing.T) {
+	for text, isReal := range map[string]bool{"later": false, "Later": false, "undefined": false, "${SECRET}": false, "********": false, "a": true, "later on": true} {
+		in := Inbox{Provider: "github", Secrets: Secrets{{Text: "new"}, {Text: text, ExpiresAt: now.Add(time.Hour)}}}
+		want := []string{"new"}
+		if isReal {
+			want = append(want, text)
+		}
+		must.Equal(t, "the live secrets", in.RealSecrets().Live(now), want)
+		must.Equal(t, "the stored secret", in.Secrets[1].Text, text)
+	}
+}

@@ -21,7 +21,7 @@ type Provider struct {
 	ResponseUse string
 
 	// secretPrefix begins every secret of a provider that shows its secret only once the inbox's URL exists.
-	// People then begin with a placeholder, which is accepted with a warning.
+	// People then begin with a placeholder, which is stored and never used.
 	secretPrefix string
 
 	NeedsVerifyToken bool // its handshake has a token of its own

@@ -62,12 +62,22 @@ func refusePrefixes(what string, prefixes ...string) func(string) (string, error
 	}
 }
 
-// SecretWarning says why a stored secret is probably not the provider's, or returns "".
+// IsPlaceholder reports whether a stored secret only stands in for the provider's. A stranger may
+// guess it, so it must neither verify nor sign.
+func (p *Provider) IsPlaceholder(secret string) bool {
+	return !strings.HasPrefix(secret, p.secretPrefix) || strings.EqualFold(secret, "later") || placeholder.MatchString(secret)
+}
+
+// SecretWarning says why a stored secret is a placeholder, or returns "".
 func (p *Provider) SecretWarning(secret string) string {
-	if strings.HasPrefix(secret, p.secretPrefix) {
+	if !p.IsPlaceholder(secret) {
 		return ""
 	}
-	return fmt.Sprintf("the secret lacks the prefix %s, so %s's requests will be refused: set the endpoint's %s once %[2]s shows it", p.secretPrefix, p.Title, p.SecretName)
+	why := "is a placeholder"
+	if !strings.HasPrefix(secret, p.secretPrefix) {
+		why = "lacks the prefix " + p.secretPrefix
+	}
+	return fmt.Sprintf("the secret %s, so it verifies no request: set the sender's %s", why, p.SecretName)
 }
 
 var twilioSID = regexp.MustCompile(`^(AC|SK)[0-9a-f]{32}$`)

@@ -60,11 +60,11 @@ type inbox struct {
 func (in *inbox) ref() string { return cmp.Or(in.UID, in.ID) }
 
 func (in *inbox) status() string {
-	if !in.Ready {
-		return "no secret"
-	}
 	if in.SecretIsPlaceholder {
 		return "placeholder secret"
+	}
+	if !in.Ready {
+		return "no secret"
 	}
 	return cmp.Or(in.trouble, "ready")
 }

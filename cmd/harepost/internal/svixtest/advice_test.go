@@ -1,7 +1,6 @@
 package svixtest
 
 import (
-	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -97,14 +96,11 @@ func TestEmptyArrayIsReadAsEmptyMap(t *testing.T) {
 	org.Root().Post("/v1/deliveries/cancel", `{"filter":[]}`).Is(400).Mentions("{} matches everything")
 }
 
-func TestStripeInboxVerifiesWithAPlaceholderAndWarns(t *testing.T) {
+func TestStripeInboxWarnsOfAPlaceholder(t *testing.T) {
 	s, _ := serve(t)
 	org := s.newAccount()
 	in := org.NewInbox("stripe", `"secret":"placeholder"`)
 	in.Settings.Read("").Mentions("lacks the prefix whsec_")
-	const body = `{"id":"evt_1","type":"invoice.paid"}`
-	now := strconv.FormatInt(s.now().Unix(), 10)
-	in.Message(in.Public.Do("POST", "", body, "Stripe-Signature", "t="+now+",v1="+svixuser.HexMAC("placeholder", now+"."+body)))
 	fixed := in.Settings.Patch("", `{"secret":"whsec_real"}`).Is(200)
 	fixed.Require(!strings.Contains(fixed.Body, "lacks the prefix"), "the warning has stayed")
 

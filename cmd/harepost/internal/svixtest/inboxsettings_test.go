@@ -3,6 +3,7 @@ package svixtest
 import (
 	"fmt"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -180,4 +181,33 @@ func TestWritingASourceBackKeepsItsCheck(t *testing.T) {
 	in.signedWith("wrong").Is(401)
 	in.signedWith("right").Is(200)
 	sources.As("wrong|" + org.Token).Get("").Is(401)
+}
+
+func TestPlaceholderCountsAsNoSecretAndGetsNoGracePeriod(t *testing.T) {
+	s, _ := serve(t)
+	org := s.newAccount()
+	send := func(in svixuser.Inbox, secret string) svixuser.Response { // with the headers of both providers
+		at := strconv.FormatInt(s.now().Unix(), 10)
+		headers := append(svixuser.GitHubHeaders(secret, "", "{}"), "Stripe-Signature", "t="+at+",v1="+svixuser.HexMAC(secret, at+".{}"))
+		return in.Public.Do("POST", "", "{}", headers...)
+	}
+	for _, c := range [][2]string{{"stripe", "later"}, {"stripe", "todo"}, {"github", "later"}} {
+		provider, placeholder := c[0], c[1]
+		in := org.NewInbox(provider, svixuser.Member("secret", placeholder))
+		in.Settings.Read("").Has(`{"ready":false,"secretIsPlaceholder":true}`)
+		must.Equal(t, "the response", send(in, placeholder).Is(503).Body, send(org.NewInbox(provider), placeholder).Body)
+
+		set := in.Settings.Patch("", `{"secret":%q}`, providerSecret).Is(200).Has(`{"ready":true}`)
+		must.Equal(t, "the grace period and its warning", []any{set.Object["oldSecretExpiresAt"], warningOf(set)}, []any{nil, ""})
+		send(in, placeholder).Is(401)
+		send(in, providerSecret).Is(200)
+	}
+
+	// A short secret is no placeholder, and keeps its grace period whatever replaces it.
+	in := org.NewInbox("github", `"secret":"x"`)
+	for _, secret := range []string{"x", "later", providerSecret} {
+		in.Settings.Patch("", `{"secret":%q}`, secret).Is(200).Has(`{"ready":true}`)
+		send(in, "x").Is(200)
+		send(in, "later").Is(401)
+	}
 }

@@ -50,7 +50,7 @@ function verifyTokenDialog(inbox) {
  */
 export function secretCard(inbox, provider) {
   const { ready, secretIsPlaceholder, oldSecretExpiresAt } = inbox;
-  const state = ready && !secretIsPlaceholder ? badge("good", "Set") : badge("warn", ready ? "Placeholder" : "Not set");
+  const state = ready && !secretIsPlaceholder ? badge("good", "Set") : badge("warn", secretIsPlaceholder ? "Placeholder" : "Not set");
   return provider.secretName && card({
     title: "Secret",
     description: [state, ` The inbox verifies each request with the provider's ${provider.secretName}.`],
