@@ -37,7 +37,8 @@ type Options struct {
 	PublicURL string
 
 	// InboxURL is where providers reach the inboxes, if that is not PublicURL. InboxBytes limits their
-	// bodies; 4 MiB. Unverified bodies take at most half of BodyBytes on top of it, or four such bodies.
+	// bodies; each provider's maximum, from 4 to 25 MiB. Unverified bodies take at most half of BodyBytes
+	// on top of it, or four of the largest.
 	InboxURL   string
 	InboxBytes int
 
@@ -120,7 +121,6 @@ var DefaultPrivateNames = targeturl.DefaultPrivateNames
 
 func (o Options) withDefaults() Options {
 	o.RequestBytes = cmp.Or(o.RequestBytes, 1<<20)
-	o.InboxBytes = cmp.Or(o.InboxBytes, 4<<20)
 	o.BatchSends = cmp.Or(o.BatchSends, 10_000)
 	o.BatchBytes = cmp.Or(o.BatchBytes, max(16<<20, o.RequestBytes))
 	o.BodyBytesPerSecond = cmp.Or(o.BodyBytesPerSecond, 256<<10)

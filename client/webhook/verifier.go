@@ -22,7 +22,8 @@ type Options struct {
 	Tolerance time.Duration
 
 	// MaxBodyBytes is the largest body that Middleware accepts. The default of 1 MiB fits every
-	// delivery from a server with default limits, except a callback, which can need 4 MiB.
+	// delivery from a server with default limits, except a callback, which can need 4 MiB, and a
+	// request that an inbox forwards, which can need 25 MiB.
 	MaxBodyBytes int64
 
 	// Refused, if set, is called for each request that Middleware refuses, in the request's

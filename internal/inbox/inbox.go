@@ -2,6 +2,7 @@
 package inbox
 
 import (
+	"cmp"
 	"crypto/subtle"
 	"slices"
 	"time"
@@ -38,6 +39,18 @@ func (in *Inbox) Row() *provider.Provider {
 		return p
 	}
 	return provider.Custom(provider.Rules{Check: "token", Header: "X-Unknown-Provider"})
+}
+
+// usualBodyBytes is the limit of a body whose provider documents no larger one.
+const usualBodyBytes = 4 << 20
+
+// DefaultBodyBytes returns the limit of a body, unless the operator has set one. Not every inbox gets
+// the largest limit, because a chunked body reserves that much memory until it has been read.
+func (in *Inbox) DefaultBodyBytes() int {
+	if p := provider.Find(cmp.Or(in.SourceType, in.Provider)); p != nil {
+		return max(p.MaxBodyBytes, usualBodyBytes)
+	}
+	return usualBodyBytes
 }
 
 // RealSecrets returns the provider's secrets without the placeholders. Only these verify and sign.

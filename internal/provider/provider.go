@@ -44,6 +44,9 @@ type Provider struct {
 	signAlso    func(r *request, secret string, set func(name, value string))
 }
 
+// LargestBodyBytes is the largest MaxBodyBytes of a provider. It leaves space in a log entry of 32 MiB.
+const LargestBodyBytes = 25 << 20
+
 // The names that are no service.
 const (
 	NameCustom = "custom"

@@ -36,7 +36,7 @@ var All = []*Provider{{
 	}),
 	parseSecret: refusePrefixes("an API key or an id, not the endpoint's signing secret (whsec_…)", "sk_", "rk_", "pk_", "we_"), awaits: stripeAwaits,
 }, {
-	Name: "github", Title: "GitHub", SecretName: "webhook secret", MaxBodyBytes: 25 << 20,
+	Name: "github", Title: "GitHub", SecretName: "webhook secret", MaxBodyBytes: LargestBodyBytes,
 	Setup: "Enter the URL and a secret of your choice under Settings, Webhooks of the repository, organization or app.",
 	Rules: hmacRules(Rules{
 		Header: "X-Hub-Signature-256", SignedText: "{body}", Encoding: "hex", Layout: "sha256={signature}",
@@ -45,11 +45,11 @@ var All = []*Provider{{
 	alsoHeaders: []string{hubSHA1.Header}, signAlso: signHubSHA1,
 	parseSecret: refusePrefixes("an access token, not the webhook's secret", "ghp_", "ghs_", "github_pat_"),
 }, {
-	Name: "gitlab", Title: "GitLab", SecretName: "signing token", MaxBodyBytes: 25 << 20,
+	Name: "gitlab", Title: "GitLab", SecretName: "signing token", MaxBodyBytes: LargestBodyBytes,
 	Setup: "Enter the URL under Settings, Webhooks of the project or group, and generate a signing token (whsec_…) there.",
 	Rules: standardRules(gitLabType), parseSecret: parseGitLabSecret,
 }, {
-	Name: "gitlab-token", Title: "GitLab (secret token)", SecretName: "secret token", MaxBodyBytes: 25 << 20,
+	Name: "gitlab-token", Title: "GitLab (secret token)", SecretName: "secret token", MaxBodyBytes: LargestBodyBytes,
 	Setup: "Enter the URL and a secret token of your choice under Settings, Webhooks of the project or group.",
 	Rules: Rules{Check: checkToken, Header: "X-Gitlab-Token", Key: "{header.Webhook-Id|header.Idempotency-Key}", EventType: gitLabType},
 }, {

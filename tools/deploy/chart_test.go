@@ -271,12 +271,15 @@ func TestChartExposesOnlyTheInboxes(t *testing.T) {
 	render(t, "harepost", into, "--values", chart+"/ci/inboxes-values.yaml")
 	port, paths := m.set.Spec.Template.Spec.Containers[0].Ports[1], ingress.Spec.Rules[0].HTTP.Paths
 	for what, c := range map[string][2]any{
-		"listener":        {m.variable("HAREPOST_INBOX_LISTEN"), fmt.Sprint(":", port.ContainerPort)},
-		"URL":             {m.variable("HAREPOST_INBOX_URL"), "https://in.example.com/hooks"},
-		"types":           {[]corev1.ServiceType{m.service.Spec.Type, service.Spec.Type}, []corev1.ServiceType{"", "NodePort"}},
-		"selector":        {service.Spec.Selector, m.service.Spec.Selector},
-		"service ports":   {[]any{len(service.Spec.Ports), service.Spec.Ports[0].Port, service.Spec.Ports[0].TargetPort.String()}, []any{1, int32(8000), port.Name}},
-		"ingress paths":   {[]any{len(paths), paths[0].Path}, []any{1, "/hooks/in"}},
+		"listener":      {m.variable("HAREPOST_INBOX_LISTEN"), fmt.Sprint(":", port.ContainerPort)},
+		"URL":           {m.variable("HAREPOST_INBOX_URL"), "https://in.example.com/hooks"},
+		"types":         {[]corev1.ServiceType{m.service.Spec.Type, service.Spec.Type}, []corev1.ServiceType{"", "NodePort"}},
+		"selector":      {service.Spec.Selector, m.service.Spec.Selector},
+		"service ports": {[]any{len(service.Spec.Ports), service.Spec.Ports[0].Port, service.Spec.Ports[0].TargetPort.String()}, []any{1, int32(8000), port.Name}},
+		"ingress paths": {[]any{len(paths), paths[0].Path}, []any{1, "/hooks/in"}},
+		"ingress annotations": {ingress.Annotations, map[string]string{
+			"cert-manager.io/cluster-issuer": "public", "nginx.ingress.kubernetes.io/proxy-body-size": "25m", "nginx.org/client-max-body-size": "25m",
+		}},
 		"ingress backend": {*paths[0].Backend.Service, networkingv1.IngressServiceBackend{Name: service.Name, Port: networkingv1.ServiceBackendPort{Name: service.Spec.Ports[0].Name}}},
 		"ingress TLS":     {ingress.Spec.TLS, []networkingv1.IngressTLS{{Hosts: []string{"in.example.com"}, SecretName: "in-tls"}}},
 	} {

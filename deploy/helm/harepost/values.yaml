@@ -118,7 +118,10 @@ inboxes:
     host: ""
     # A Secret with the host's certificate, unless the controller has its own.
     tlsSecret: ""
-    annotations: {}
+    # GitHub sends up to 25 MB, and both controllers that use nginx refuse over 1 MiB by default.
+    annotations:
+      nginx.ingress.kubernetes.io/proxy-body-size: 25m
+      nginx.org/client-max-body-size: 25m
 
 # Scheduled backups.
 backup:

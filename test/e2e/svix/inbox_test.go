@@ -116,16 +116,16 @@ func TestInboxLosesAndRepeatsNothingThroughAKilledLeader(t *testing.T) {
 	c.org(leader)
 	l := newInboxLedger(t, followers[0].Address, followers[1].Address)
 
-	// A follower forwards a large body unchanged. It refuses a larger one itself, and the leader lists that.
+	// A follower forwards GitHub's largest body unchanged. It refuses a larger one itself, and the leader lists that.
 	r := svixuser.NewReceiver(t, 200)
 	other := l.NewInbox("github", svixuser.Member("secret", providerSecret), svixuser.Member("forwardTo", r.URL))
 	other.Public.Retry503 = true
-	large := "--b\r\n" + strings.Repeat("x", 3<<20)
+	large := ("--b\r\n" + svixuser.RandomBase64(25<<20))[:25<<20]
 	headers := append(svixuser.GitHubHeaders(providerSecret, "1", large), "Content-Type", "multipart/form-data; boundary=b", "Expect", "100-continue")
 	got := r.AwaitMessage(other.Message(other.Public.Do("POST", "?a=%2f", large, headers...))).SignedAsGitHub(providerSecret)
 	must.Equal(t, "query, and whether the body is unchanged", []any{got.URL.RawQuery, got.Body == large}, []any{"a=%2f", true})
 	must.NoError(t, c.CaughtUp(cmdtest.Context(t)))
-	other.Public.Do("POST", "", large+large, headers...).Is(413)
+	other.Public.Do("POST", "", large+"x", headers...).Is(413)
 	svixuser.WaitFor(t, "the follower's refusal in the leader's list", func() bool {
 		return slices.ContainsFunc(other.Settings.Via(leader.Address).Read("/request").Items(), func(entry svixuser.Response) bool {
 			return entry.Object["code"] == "too_large" && entry.Object["node"] == followers[0].ID

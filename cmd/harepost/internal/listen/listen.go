@@ -35,7 +35,7 @@ type Cmd struct {
 	Delay      time.Duration `name:"delay" default:"0s" help:"Delay before each response."`
 	Count      int           `name:"count" default:"0" help:"Exit after N requests, or with --forward-to after N messages. 0 runs until Ctrl-C."`
 	BodyBytes  int           `name:"body-bytes" default:"2048" help:"Maximum bytes of each body to print."`
-	MaxBody    int64         `name:"max-body-bytes" default:"16777216" help:"Maximum body size. Larger requests get 413."`
+	MaxBody    int64         `name:"max-body-bytes" default:"26214400" help:"Maximum body size. Larger requests get 413."`
 
 	relayFlags `embed:"" group:"Forwarding a server's messages"`
 }

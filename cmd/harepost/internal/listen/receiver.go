@@ -11,11 +11,12 @@ import (
 	"strconv"
 	"sync/atomic"
 	"time"
+
+	"github.com/harepost/harepost/internal/provider"
 )
 
-// defaultMaxBodyBytes is the default limit for a body. It is above the server's default payload
-// limit.
-const defaultMaxBodyBytes = 16 << 20
+// defaultMaxBodyBytes is the default limit for a body. It fits the largest that an inbox forwards.
+const defaultMaxBodyBytes = provider.LargestBodyBytes
 
 // A Request records a request and the status of its response.
 type Request struct {

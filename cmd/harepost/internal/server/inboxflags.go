@@ -5,21 +5,19 @@ import (
 	"net"
 
 	"github.com/harepost/harepost/cmd/harepost/internal/flagvalue"
+	"github.com/harepost/harepost/internal/provider"
 	"github.com/harepost/harepost/internal/publicurl"
 )
-
-// maxInboxBytes allows GitHub's largest body. It leaves space in a log entry of 32 MiB.
-const maxInboxBytes = 25 << 20
 
 type inboxFlags struct {
 	InboxURL      string `name:"inbox-url" nodes:"same" placeholder:"URL" help:"Where providers reach the inboxes, such as https://in.example.com. Default: --public-url."`
 	InboxListen   string `name:"inbox-listen" nodes:"own" placeholder:"HOST:PORT" help:"A second address, which serves only the inboxes and /readyz, so that nothing else faces the internet. It uses --tls-cert too."`
-	MaxInboxBytes int    `name:"max-inbox-bytes" nodes:"same" default:"4194304" help:"Maximum size of a body that an inbox receives, up to 25MiB, which GitHub may send. Larger requests get 413."`
+	MaxInboxBytes int    `name:"max-inbox-bytes" nodes:"same" default:"0" help:"Maximum size of a body that an inbox receives, up to 25MiB. Larger requests get 413. 0 means 25 MiB for GitHub and GitLab, and 4 MiB for other providers."`
 }
 
 func (f *inboxFlags) checkInboxes() error {
-	if f.MaxInboxBytes <= 0 || f.MaxInboxBytes > maxInboxBytes {
-		return fmt.Errorf("--max-inbox-bytes must be from 1 to %d (25MiB), not %d", maxInboxBytes, f.MaxInboxBytes)
+	if f.MaxInboxBytes < 0 || f.MaxInboxBytes > provider.LargestBodyBytes {
+		return fmt.Errorf("--max-inbox-bytes must be from 0 to %d (25MiB), not %d", provider.LargestBodyBytes, f.MaxInboxBytes)
 	}
 	if _, err := publicurl.Parse(f.InboxURL); err != nil {
 		return fmt.Errorf("--inbox-url %w", err)

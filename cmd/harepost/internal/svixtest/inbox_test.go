@@ -164,15 +164,37 @@ func TestRequestsOfOneConnectionKeepTheirOwnValues(t *testing.T) {
 	}
 }
 
-func TestInboxAcceptsGitHubsLargestBody(t *testing.T) {
+func TestInboxAcceptsItsProvidersLargestBody(t *testing.T) {
 	harnesstest.Long(t)
-	const limit = 25 << 20
-	s, in := serveInbox(t, "github", "--max-inbox-bytes", strconv.Itoa(limit), "--max-data-bytes=0")
-	body := strings.Repeat("x", limit)
+	s, in := serveInbox(t, "github", "--max-data-bytes=0", svixuser.EncryptionFlag(t))
+	body := svixuser.RandomBase64(25 << 20)[:25<<20]
 	in.push("1", body+"x", "Expect", "100-continue").Is(413).Mentions("--max-inbox-bytes")
 	got := in.handler.AwaitMessage(in.Message(in.push("1", body))).SignedAsGitHub(providerSecret)
 	must.Equal(t, "the body is unchanged", got.Body == body, true)
 	s.stopAndCheck()
+}
+
+func TestBodyLimitFollowsTheProviderUnlessTheFlagIsSet(t *testing.T) {
+	s, github := serveInbox(t, "github")
+	meta := github.Org().NewInbox("meta")
+	source := github.Root().Child("", "ingest/api/v1/source").Post("", `{"name":"Code","type":"github","config":{}}`).Is(201)
+	wantLimit := func(public svixuser.Resource, limit int) {
+		t.Helper()
+		announce := func(size int) int {
+			head := fmt.Sprintf("POST %s HTTP/1.1\r\nHost: localhost\r\nContent-Length: %d\r\nExpect: 100-continue\r\n\r\n", public.Path, size)
+			return exchangeText(t, s.address, head)[0]
+		}
+		must.Equal(t, "statuses above and at the limit", []int{announce(limit + 1), announce(limit)}, []int{413, 100})
+	}
+	wantLimit(github.Public, 25<<20)
+	wantLimit(github.At(source.Text("ingestUrl")), 25<<20)
+	wantLimit(meta.Public, 4<<20)
+	must.Equal(t, "a warning of the limit", strings.Contains(github.Settings.Read("").Body, "--max-inbox-bytes"), false)
+
+	s.restart("--max-inbox-bytes=5MiB")
+	wantLimit(github.Public, 5<<20)
+	wantLimit(meta.Public, 5<<20)
+	github.Settings.Read("").Mentions("--max-inbox-bytes")
 }
 
 func stripeSignature(at time.Time, body string) string {

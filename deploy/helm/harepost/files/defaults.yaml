@@ -57,7 +57,9 @@ inboxes:
     className: ""
     host: ""
     tlsSecret: ""
-    annotations: {}
+    annotations:
+      nginx.ingress.kubernetes.io/proxy-body-size: 25m
+      nginx.org/client-max-body-size: 25m
 backup:
   to: ""
   schedule: "0 3 * * *"

@@ -31,6 +31,14 @@ signature=$(printf '%s' "$time.$body" | openssl dgst -sha256 -hmac whsec_from_st
 call -f "$(harepost inboxes get stripe | grep -o "$site/in/[^ ]*")" -H "Stripe-Signature: t=$time,v1=$signature" -d "$body"
 arrives '10.0.0.5 /stripe t=.*,v1=.*evt_1'
 
+# nginx lets GitHub's largest push through to the server, which verifies it. Other paths keep their limit.
+code=$(echo code-secret | harepost inboxes create code --provider github --secret-file - | grep -o "$site/in/[^ ]*")
+head -c 25M /dev/zero >/run/push
+call "$code" -H "X-Hub-Signature-256: sha256=$(openssl dgst -sha256 -hmac code-secret -r </run/push | cut -d' ' -f1)" --data-binary @/run/push -f
+call -w '%{http_code}' -o /dev/null $site/api/v1/app --data-binary @/run/push | has 413
+rm /run/push
+harepost inboxes delete code --yes
+
 # Only the company's network reaches the console, the /v1 API and the metrics.
 for path in console/ v1/session metrics; do
 	call -f -o /dev/null --interface 10.0.0.5 -H "Authorization: Bearer $key" $site/$path
