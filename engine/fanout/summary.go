@@ -67,7 +67,7 @@ const (
 	SkippedUndecided SkipReason = 3
 )
 
-var skipReasons = map[SkipReason]string{SkippedDisabled: "disabled", SkippedFiltered: "filter", SkippedUndecided: "filter"}
+var skipReasons = [1 << 8]string{SkippedDisabled: "disabled", SkippedFiltered: "filter", SkippedUndecided: "filter"}
 
 // String returns the API's name for the reason, or "" if there is none.
 func (r SkipReason) String() string { return skipReasons[r] }

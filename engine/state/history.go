@@ -16,6 +16,7 @@ import (
 // The types through which the engine reads messages and their attempts.
 type (
 	HistoryReader   = history.Reader
+	HistoryCache    = history.Cache
 	HistoryQuery    = history.Query
 	HistorySelector = history.Selector
 	HistoryScan     = history.Scan

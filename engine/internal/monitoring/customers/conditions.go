@@ -40,8 +40,9 @@ func (s *Service) judge(a account.ID, endpoint fanout.ID, h *customer.Health, no
 // ReportEndpoints is the condition.Reporter of endpoints, including those for operational webhooks.
 func (s *Service) ReportEndpoints(sv *condition.Survey) error {
 	return s.eachAccount(account.ID(sv.Account), func(a account.ID) (first error) {
+		var cache state.HistoryCache
 		report := func(ep *fanout.Endpoint) { // one endpoint's panic must not hide the others
-			first = cmp.Or(first, panics.Catch(func() error { return s.reportEndpoint(sv, a, ep) }))
+			first = cmp.Or(first, panics.Catch(func() error { return s.reportEndpoint(sv, &cache, a, ep) }))
 		}
 		if len(sv.Apps) == 0 {
 			sv.Examined(1)
@@ -97,7 +98,7 @@ func (s *Service) mayFail(a account.ID, ep *fanout.Endpoint) (may bool, err erro
 
 // reportEndpoint adds the conditions of one endpoint, which may lack its secrets. A walk calls it only
 // for the endpoints that needsCheck or isPaused selects.
-func (s *Service) reportEndpoint(sv *condition.Survey, a account.ID, ep *fanout.Endpoint) error {
+func (s *Service) reportEndpoint(sv *condition.Survey, cache *state.HistoryCache, a account.ID, ep *fanout.Endpoint) error {
 	if ep.Polling && !polling.IsForListen(ep.Polling, ep.UID, ep.Description) {
 		if err := s.reportConsumers(sv, a, ep); err != nil {
 			return err
@@ -112,7 +113,7 @@ func (s *Service) reportEndpoint(sv *condition.Survey, a account.ID, ep *fanout.
 		h, err = s.presentHealth(a, ep)
 	}
 	verdict := s.judge(a, ep.ID, &h, sv.Now)
-	dropped, filterErr := s.countFiltered(a, ep)
+	dropped, filterErr := s.countFiltered(cache, a, ep)
 	never := ""
 	if !ep.Disabled {
 		never = filter.Never(ep.Filter)

@@ -36,7 +36,7 @@ func (s *Service) Health(a uint64, app, endpoint [20]byte) (customer.Health, err
 	if err == nil {
 		err = s.countLastDay(account.ID(a), ep, &h)
 	}
-	dropped, filterErr := s.countFiltered(account.ID(a), ep)
+	dropped, filterErr := s.countFiltered(new(state.HistoryCache), account.ID(a), ep)
 	h.Filtered = dropped.count
 	return h, cmp.Or(err, filterErr)
 }

@@ -37,6 +37,7 @@ func Append(dst []byte, list []fanout.Skip) []byte {
 // Read decodes a list.
 func Read(r *wire.Reader) (list []fanout.Skip) {
 	count := r.Int(2*withReasons - 1)
+	list = slices.Grow(list, min(count&^withReasons, len(r.Rest())/len(fanout.ID{})))
 	for n := count &^ withReasons; n > 0 && r.Err() == nil; n-- {
 		skip := fanout.Skip{Reason: fanout.SkippedDisabled}
 		copy(skip.Endpoint[:], r.Fixed(len(skip.Endpoint)))

@@ -23,6 +23,7 @@ type Reader struct {
 	moves  *int              // if not nil, counts the seeks and steps of cursors
 
 	inMemory []Waiting
+	cache    *Cache // or nil
 }
 
 // NewReader returns a Reader of db.
@@ -119,12 +120,19 @@ func (r Reader) HoldOf(a account.ID, message delivery.ID, endpoint fanout.ID, id
 }
 
 func (v *view) message(id delivery.ID) (Message, bool) {
+	if m, ok := v.reader.cache.get(id); ok {
+		return m, true
+	}
 	c := v.in(keys.SpaceMessage)
 	if !c.find(withID(c.prefix, id)) {
 		return Message{}, false
 	}
 	m, err := decodeMessage(v.account, id, bytes.Clone(c.value()))
-	return m, v.check(c.key(), err)
+	if !v.check(c.key(), err) {
+		return m, false
+	}
+	v.reader.cache.add(&m)
+	return m, true
 }
 
 // attempt decodes the attempt at the cursor. The result is valid until the next move.
