@@ -126,7 +126,7 @@ func (c *FlowChanges) Add(f *Flow) error {
 		c.settings = make(map[uint64]lane.Setting)
 	}
 	if isNew {
-		if err := c.makeSpace(set.Destination); err != nil {
+		if err := c.makeSpace(); err != nil {
 			return err
 		}
 	}

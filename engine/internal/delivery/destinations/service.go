@@ -22,6 +22,7 @@ type Service struct {
 	maxSettings int
 
 	settings settingLocks
+	idle     sync.Map // an *idleFlows by account.ID, for those that have reached maxSettings
 	lanes    laneCache
 	urls     laneCache                // by account and Target.URLHash
 	lastScan atomic.Pointer[laneScan] // lets a scrape take constant time
