@@ -14,7 +14,7 @@ import (
 )
 
 // A Quota keeps the data within a size limit by dropping the oldest finished deliveries of the
-// largest accounts. Sends are refused if none are left or space is not freed fast enough. Pending
+// largest accounts. Sends are refused if none are left, or as far as they outrun the steps. Pending
 // deliveries are unaffected.
 //
 // It pauses after each step, because the log shrinks with a delay and the next step must see the
@@ -31,25 +31,38 @@ type Quota struct {
 	used  atomic.Int64 // bytes on disk at the last measurement
 	since atomic.Int64 // bytes accepted since then
 
+	space      atomic.Int64 // bytes that may be accepted until the next measurement
+	hasHistory atomic.Bool  // the last step dropped data, and had enough to remove the excess
+
 	mu   sync.Mutex    // held during a Check; guards the rest
 	wait time.Duration // until the next step
 	err  error         // of the last step
 }
 
-// trimPause is the time between steps, and trimUrgently the time while sends are refused.
+// trimPause is the time between steps, and trimUrgently the time above highWater.
 const trimPause, trimUrgently = 5 * time.Second, 2 * time.Second
 
 // NewQuota returns a Quota of maxBytes, or without a limit if that is 0. logBytes is the intended
 // maximum size of the log. An eventId stays in use for the window, even if its message is trimmed.
 // compact requests a compaction and must not block.
 func (s *Service) NewQuota(maxBytes, logBytes int64, window time.Duration, compact func()) *Quota {
-	return &Quota{core: s.core, service: s, max: maxBytes, logBytes: logBytes, window: window, compact: compact}
+	q := &Quota{core: s.core, service: s, max: maxBytes, logBytes: logBytes, window: window, compact: compact}
+	q.space.Store(q.highWater())
+	return q
 }
 
-// Sends are refused above highWater, even while trimming, and accepted again at lowWater. The gap
-// prevents flapping.
+// Without enough history to drop, sends are refused above highWater, and accepted again at lowWater.
+// The gap prevents flapping.
 func (q *Quota) highWater() int64 { return q.max + q.max/10 }
 func (q *Quota) lowWater() int64  { return q.max - q.max/50 }
+
+// allowedWithHistory returns the size up to which sends are accepted while steps can remove the excess.
+// After a burst the data stays above highWater for some steps, also because pending deliveries move from
+// memory to the state before the log shrinks. An ordinary rate must pass meanwhile, and the burst must not.
+func (q *Quota) allowedWithHistory(used int64) int64 {
+	perMeasurement, ceiling := min(q.max/100, 1<<20), q.max+q.max/4
+	return min(max(used+perMeasurement, q.highWater()), ceiling)
+}
 
 // DataBytes returns the size of the log and the state on disk.
 func (q *Quota) DataBytes(st *state.State) int64 { return q.core.Log.Bytes() + st.DiskBytes() }
@@ -68,12 +81,22 @@ func (q *Quota) Measure(st *state.State) (used int64, tooLarge bool) {
 		return 0, false
 	}
 	used = q.core.Log.Bytes() + state.LastingBytes(st) // the disk's margin is for temporary files
-	q.used.Store(used)
-	q.since.Store(0)
-	if used <= q.lowWater() || used > q.highWater() {
-		q.SetFull(used > q.highWater(), used)
-	}
+	q.admitAt(used)
 	return used, used > q.max || q.full.Load()
+}
+
+// admitAt decides how much is accepted until the next measurement.
+func (q *Quota) admitAt(used int64) {
+	allowed, hasHistory := q.highWater(), q.hasHistory.Load()
+	if hasHistory {
+		allowed = q.allowedWithHistory(used)
+	}
+	q.since.Store(0)
+	q.space.Store(allowed - used)
+	q.used.Store(used)
+	if hasHistory || used <= q.lowWater() || used > allowed {
+		q.SetFull(used > allowed, used)
+	}
 }
 
 // Check measures the data and trims it if necessary. elapsed is the time since the last call.
@@ -81,13 +104,13 @@ func (q *Quota) Check(ctx context.Context, st *state.State, elapsed time.Duratio
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	used, tooLarge := q.Measure(st)
+	if used > q.highWater() {
+		q.wait = min(q.wait, trimUrgently)
+	}
 	if !tooLarge {
 		q.wait, q.err = 0, nil
 	} else if q.wait -= elapsed; q.wait < 0 {
 		q.wait = trimPause
-		if used > q.highWater() {
-			q.wait = trimUrgently
-		}
 		q.err = q.step(ctx, st)
 	}
 	return q.err
@@ -126,7 +149,7 @@ func (q *Quota) Charge(bytes int) {
 
 // IsFull reports whether sends are refused.
 func (q *Quota) IsFull() bool {
-	return q.full.Load() || q.max > 0 && q.used.Load()+q.since.Load() > q.highWater()
+	return q.full.Load() || q.max > 0 && q.since.Load() > q.space.Load()
 }
 
 // IsNear reports whether the data had three quarters of its limit at the last measurement.
@@ -141,7 +164,7 @@ func (q *Quota) SetFull(full bool, used int64) {
 		q.core.Logger.Error("the data has reached its limit: sends are refused, deliveries continue; raise --max-data-bytes or cancel pending deliveries", "bytes", used, "limit", q.max)
 		return
 	}
-	q.core.Logger.Info("the data is below its limit again: sends are accepted", "bytes", used, "limit", q.max)
+	q.core.Logger.Info("the data has space again: sends are accepted", "bytes", used, "limit", q.max)
 }
 
 // unpinLog commits an empty command if the log is too large. Applying it moves the in-memory
