@@ -51,6 +51,7 @@ var (
 	errTooManyAliases  = errors.New("alias chain is too long")
 	errNoUsableAnswer  = errors.New("no server gave a usable answer")
 	errAnswerMalformed = errors.New("answer is malformed")
+	errServerFailure   = errors.New("server answered SERVFAIL")
 	errTruncated       = errors.New("response is truncated")
 )
 
@@ -323,6 +324,8 @@ func (c *Client) ask(ctx context.Context, q *query) error {
 			case conclusive(q.response):
 				c.answered.Store(&dns.Question{Name: strings.Clone(q.Name), Qtype: q.Qtype})
 				return nil
+			case q.response.Rcode == dns.RcodeServerFailure:
+				last = errServerFailure
 			default:
 				last = fmt.Errorf("server answered %s", dns.RcodeToString[q.response.Rcode])
 			}

@@ -83,7 +83,7 @@ func TestLocalNameIsLookedUpInTheOrderOfTheCLibrary(t *testing.T) {
 	const compose, plain = "search corp.example\noptions ndots:0", "search corp.example"
 	const right, wrong = "10.0.0.1", "10.6.6.6"
 	for scene, c := range map[string]struct {
-		conf, hosts, name, right, wrong, broken string
+		conf, hosts, name, right, wrong, broken, refused string
 	}{
 		"a container":                  {conf: compose, name: "orders", right: "orders", wrong: "orders.corp.example"},
 		"a machine beside containers":  {conf: compose, name: "nas", right: "nas.corp.example", broken: "nas"},
@@ -94,14 +94,17 @@ func TestLocalNameIsLookedUpInTheOrderOfTheCLibrary(t *testing.T) {
 		"the hosts file":               {conf: plain, hosts: right + " orders", name: "orders", wrong: "orders.corp.example"},
 		"a long search list":           {conf: "search a b c d e f g h.example", name: "orders", right: "orders.h.example"},
 		"a public name":                {conf: kubernetes, name: "orders.shop", wrong: "orders.shop.svc.cluster.local"},
-		"a failing search domain":      {conf: "search a.example b.example", name: "orders", broken: "orders.a.example", wrong: "orders.b.example"},
+		"a failing search domain":      {conf: "search a.example b.example", name: "orders", broken: "orders.a.example", right: "orders.b.example"},
+		"only a failing search domain": {conf: "search a.example b.example", name: "orders", broken: "orders.a.example"},
+		"a refused search domain":      {conf: "search a.example b.example", name: "orders", refused: "orders.a.example", wrong: "orders.b.example"},
 	} {
 		t.Run(scene, func(t *testing.T) {
 			server, dir := harnesstest.NameServer(t), t.TempDir()
 			setA(t, server, cmp.Or(c.right, "unused"), right)
 			setA(t, server, cmp.Or(c.wrong, "unused"), wrong)
 			server.Handle(func(w dns.ResponseWriter, q *dns.Msg) bool {
-				return q.Question[0].Name == c.broken+"." && w.WriteMsg(new(dns.Msg).SetRcode(q, dns.RcodeServerFailure)) == nil
+				rcode, fails := map[string]int{c.broken + ".": dns.RcodeServerFailure, c.refused + ".": dns.RcodeRefused}[q.Question[0].Name]
+				return fails && w.WriteMsg(new(dns.Msg).SetRcode(q, rcode)) == nil
 			})
 			conf, hosts := filepath.Join(dir, "resolv.conf"), filepath.Join(dir, "hosts")
 			must.NoError(t, os.WriteFile(conf, []byte("nameserver 127.0.0.1\n"+c.conf+"\n"), 0o600))
@@ -111,6 +114,9 @@ func TestLocalNameIsLookedUpInTheOrderOfTheCLibrary(t *testing.T) {
 			got, err := client.Addresses(t.Context(), c.name)
 			if exists := c.right != "" || c.hosts != ""; exists != (err == nil) || exists && fmt.Sprint(got.Addrs) != "["+right+"]" {
 				t.Errorf("%s has %v, %v", c.name, got.Addrs, err)
+			}
+			if c.broken != "" && errors.Is(err, ErrNoRecord) {
+				t.Errorf("%s is said not to exist, although a lookup has failed", c.name)
 			}
 		})
 	}
