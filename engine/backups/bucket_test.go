@@ -1,6 +1,7 @@
 package backups
 
 import (
+	"context"
 	"crypto/md5"
 	"errors"
 	"fmt"
@@ -212,5 +213,20 @@ func TestLargeBackupContinuesItsUploadAfterARequestHasFailed(t *testing.T) {
 		m.takeRequests()
 		stored, _ := m.current("a/b/x")
 		must.Equal(t, "the refusals, the bytes and the parts", []any{refused, len(stored.data), len(stored.sums) / md5.Size}, []any{requestTries, len(content), 2})
+	}
+}
+
+func TestErrorInsideThe200OfACompletionIsRetriedIfItIsTemporary(t *testing.T) {
+	for code, isTemporary := range map[string]bool{"InternalError": true, "SlowDown": true, "ServiceUnavailable": true, "InvalidPart": false} {
+		m := &mockBucket{refuse: refusing("POST .*uploadId", 200, code)}
+		b, content, isRetried := m.start(t, ""), twoParts(), false
+		ctx, cancel := context.WithCancel(t.Context())
+		ctx = WithRetries(ctx, func(error) {
+			isRetried = true
+			cancel() // which spares the wait
+		})
+		err := b.put(ctx, "x", int64(len(content)), func(w io.Writer) error { _, err := io.WriteString(w, content); return err })
+		cancel()
+		must.Equal(t, code+": a failure, and a retry", []bool{err != nil, isRetried}, []bool{true, isTemporary})
 	}
 }

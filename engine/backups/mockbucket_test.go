@@ -146,7 +146,7 @@ func (m *mockBucket) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	} else if status == 0 {
 		status, code = m.serveObject(w, r, key, body)
 	}
-	if w.Header().Set("Content-Type", "application/xml"); status == 200 {
+	if w.Header().Set("Content-Type", "application/xml"); status == 200 && !r.URL.Query().Has("uploadId") {
 		fmt.Fprint(w, "<ListBucketResult><KeyCount>0</KeyCount></ListBucketResult>") // it has ignored the query
 	} else if status != 0 {
 		code, message, _ := strings.Cut(code, " ")

@@ -51,6 +51,8 @@ func (c *bucketClient) isTemporary(err error) bool {
 		return false
 	case status >= 500, status == http.StatusTooManyRequests, refusal.Code == "RequestTimeout":
 		return true
+	case refusal.Code == "InternalError", refusal.Code == "SlowDown", refusal.Code == "ServiceUnavailable":
+		return true // the completion of an upload sends its 200 first, and a failure in the body
 	}
 	_, isNetwork := errors.AsType[net.Error](err)
 	return c.hasResponded.Load() && (isNetwork || errors.Is(err, io.ErrUnexpectedEOF))
