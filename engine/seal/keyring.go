@@ -13,6 +13,7 @@ import (
 	"runtime"
 	"strings"
 
+	"github.com/harepost/harepost/internal/phrase"
 	"github.com/harepost/harepost/internal/textfile"
 )
 
@@ -63,7 +64,7 @@ func OpenKeyring(path string) (*Keyring, error) {
 	// Windows has access lists instead of modes, and reports every file as readable by all.
 	if runtime.GOOS != "windows" && info.Mode().Perm()&worldAccess != 0 {
 		return nil, fmt.Errorf("seal: %s is open to every user of this machine (mode %04o): chmod 600 %s, or 640 for its group",
-			path, info.Mode().Perm(), path)
+			path, info.Mode().Perm(), phrase.Word(path))
 	}
 	text, err := io.ReadAll(io.LimitReader(f, maxKeyFile+1))
 	if err != nil {

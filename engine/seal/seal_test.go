@@ -185,7 +185,7 @@ func TestKeyFiles(t *testing.T) {
 			t.Errorf("%s: %+v, %v", form, k, err)
 		}
 	}
-	path := filepath.Join(t.TempDir(), "keys")
+	path := filepath.Join(t.TempDir(), "my keys")
 	if err := os.WriteFile(path, []byte("# active\r\n"+good+"\r\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -197,7 +197,7 @@ func TestKeyFiles(t *testing.T) {
 		if err := os.Chmod(path, mode); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := OpenKeyring(path); (err == nil) != accepted || err != nil && !strings.Contains(err.Error(), "chmod 600") {
+		if _, err := OpenKeyring(path); (err == nil) != accepted || err != nil && !strings.Contains(err.Error(), "chmod 600 '"+path+"'") {
 			t.Errorf("mode %04o: error %v, want accepted: %t", mode, err, accepted)
 		}
 	}

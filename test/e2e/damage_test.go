@@ -137,7 +137,8 @@ func TestSalvageSavesAllButTheDamagedEntry(t *testing.T) {
 
 	unchanged := expectUnchanged(t, d.dir)
 	u.prints("is not empty", exitUsage, "salvage", d.dir, d.dir)
-	u.prints("9 queued|lost: entries|after the send of|before the send of", exitOK, "salvage", d.dir, t.TempDir())
+	spaced := filepath.Join(t.TempDir(), "new data")
+	u.prints("9 queued|lost: entries|after the send of|before the send of|--data-dir '"+spaced+"'", exitOK, "salvage", d.dir, spaced)
 	saved := filepath.Join(t.TempDir(), "new")
 	var report struct {
 		Lost []struct{ After, Before time.Time }

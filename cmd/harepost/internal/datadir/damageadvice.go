@@ -4,6 +4,8 @@ import (
 	"fmt"
 
 	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/harepost/harepost/internal/phrase"
 )
 
 // NameDamagedFile replaces an error that a damaged state file caused by one that names the file.
@@ -23,7 +25,7 @@ func DamageAdvice(dir string, onlyLog bool) string {
 			"Nothing is lost, and the steps below are not needed.\n"
 	}
 	if onlyLog {
-		advice += fmt.Sprintf("- `harepost salvage %s NEW_DIR` saves everything but the damaged log entries, and lists those.\n", dir)
+		advice += fmt.Sprintf("- `harepost salvage %s NEW_DIR` saves everything but the damaged log entries, and lists those.\n", phrase.Word(dir))
 	}
 	return advice + "- `harepost restore BACKUP NEW_DIR` returns to a backup. Sends and changes since the backup are lost, " +
 		"and deliveries that were pending in it are sent again.\nThen start the server with --data-dir NEW_DIR."

@@ -14,6 +14,7 @@ import (
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/internal/localdir"
 	"github.com/harepost/harepost/internal/osfile"
+	"github.com/harepost/harepost/internal/phrase"
 	"github.com/harepost/harepost/internal/syserr"
 	"github.com/harepost/harepost/raftstore"
 	"github.com/harepost/harepost/wal"
@@ -114,16 +115,16 @@ func ExplainOpen(dir string, err error) error {
 	case errors.Is(err, wal.ErrVersion):
 		advice = "a newer harepost wrote this directory: run that version or a later one"
 	case damaged:
-		advice = fmt.Sprintf("nothing was changed; `harepost check --data-dir %s` lists all damage.\n%s", dir, DamageAdvice(dir, true))
+		advice = fmt.Sprintf("nothing was changed; `harepost check --data-dir %s` lists all damage.\n%s", phrase.Word(dir), DamageAdvice(dir, true))
 	case pebble.IsCorruptionError(err), pebble.ExtractDataCorruptionInfo(err) != nil:
 		err = NameDamagedFile(err)
-		advice = fmt.Sprintf("`harepost check --data-dir %s` lists all damage.\n%s", dir, DamageAdvice(dir, false))
+		advice = fmt.Sprintf("`harepost check --data-dir %s` lists all damage.\n%s", phrase.Word(dir), DamageAdvice(dir, false))
 	case syserr.DiskFull(err):
 		advice = "the disk is full: free some space and start again; nothing was lost"
 	case errors.Is(err, fs.ErrPermission):
 		advice = "this user may not read or write the directory: check its owner and permissions, and those of its files if root has run a server on it"
 	default:
-		advice = fmt.Sprintf("run `harepost check --data-dir %s` to inspect the directory", dir)
+		advice = fmt.Sprintf("run `harepost check --data-dir %s` to inspect the directory", phrase.Word(dir))
 	}
 	return fmt.Errorf("%w\n%s", err, advice)
 }

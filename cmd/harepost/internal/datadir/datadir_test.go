@@ -1,9 +1,15 @@
 package datadir
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
+
+	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/harepost/harepost/wal"
 )
 
 // The data directory holds payloads and key hashes, so only its owner may access it, even if it was
@@ -28,6 +34,19 @@ func TestDataDirIsAccessibleToOwnerOnly(t *testing.T) {
 			if mode := info.Mode().Perm(); mode != 0o700 {
 				t.Errorf("%s/%s has mode %v, want access for the owner only", dir, name, mode)
 			}
+		}
+	}
+}
+
+func TestAdviceQuotesAPathThatAShellWouldSplit(t *testing.T) {
+	for dir, word := range map[string]string{"/srv/new data": "'/srv/new data'", "/srv/data": "/srv/data"} {
+		for _, cause := range []error{errors.New("unknown"), &wal.CorruptionError{}, pebble.ErrCorruption} {
+			if advice := ExplainOpen(dir, cause).Error(); !strings.Contains(advice, "`harepost check --data-dir "+word+"`") {
+				t.Errorf("the advice for %T: %s", cause, advice)
+			}
+		}
+		if advice := DamageAdvice(dir, true); !strings.Contains(advice, "`harepost salvage "+word+" NEW_DIR`") {
+			t.Errorf("the advice for damage: %s", advice)
 		}
 	}
 }

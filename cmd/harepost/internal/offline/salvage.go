@@ -152,7 +152,7 @@ func (r SalvageReport) print(sh *terminal.Shell) {
 	} else {
 		fmt.Fprintln(out, "Repeat the sends and other changes of that time, such as cancellations and revoked keys. Deliveries of that time may arrive again.")
 	}
-	fmt.Fprintf(out, "Next: harepost serve --data-dir %s\n", r.DataDir)
+	fmt.Fprintf(out, "Next: harepost serve --data-dir %s\n", terminal.Word(r.DataDir))
 }
 
 func gapText(gap logGap) string {
