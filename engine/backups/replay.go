@@ -32,6 +32,9 @@ type Log struct {
 	Gap   string        // why it ends before the wanted time, or empty
 	Later []audit.Entry // the erasures and revocations that were shipped after Index
 
+	// IsIncomplete means that the gap is a loss: the target lacks a part with wanted data, or the part is damaged.
+	IsIncomplete bool
+
 	backupIndex uint64
 	backupTime  time.Time
 	later       []indexedEntry
@@ -96,6 +99,7 @@ func (c *Choice) FetchLog(ctx context.Context, m backup.Manifest, dir string, pr
 			if l.Gap != "" && len(parts) < count {
 				l.Gap = "the log in " + c.target.Locate(path.Join(h.series.folder, logFolder)) +
 					" is older than this backup of release 0.3.0, as after a downgrade, so it does not continue the backup"
+				l.IsIncomplete = false
 			}
 		}
 		for _, p := range parts {
@@ -104,6 +108,7 @@ func (c *Choice) FetchLog(ctx context.Context, m backup.Manifest, dir string, pr
 	}
 	l.retreat()
 	c.endAtBranch(l)
+	l.IsIncomplete = l.IsIncomplete && c.isWanted(l.WholeBefore())
 	for _, e := range l.later {
 		if e.index > l.Index {
 			l.Later = append(l.Later, e.Entry)
@@ -112,6 +117,11 @@ func (c *Choice) FetchLog(ctx context.Context, m backup.Manifest, dir string, pr
 	slices.SortStableFunc(l.Later, func(a, b audit.Entry) int { return slices.Compare(a.ID[:], b.ID[:]) })
 	l.Later = slices.CompactFunc(l.Later, func(a, b audit.Entry) bool { return a.ID == b.ID })
 	return l, nil
+}
+
+// WholeBefore returns the first millisecond after the log. As [Want.Before], it gives a log that is not incomplete.
+func (l *Log) WholeBefore() time.Time {
+	return l.Until.UTC().Truncate(time.Millisecond).Add(time.Millisecond)
 }
 
 func newDecoder() *zstd.Decoder {
@@ -234,12 +244,10 @@ func (c *Choice) follow(l *Log, h *history, parts []*fetched, limit uint64, hasB
 			return true
 		}
 	}
-	wanted := limit
+	wanted, confirmed := limit, limit
 	if limit == math.MaxUint64 {
-		wanted = h.lastIndex()
-		for _, b := range h.beats {
-			wanted = max(wanted, b.shipped.index)
-		}
+		confirmed = h.confirmedIndex(parts)
+		wanted = max(confirmed, h.lastIndex())
 	}
 	if end >= wanted {
 		if limit != math.MaxUint64 {
@@ -251,7 +259,34 @@ func (c *Choice) follow(l *Log, h *history, parts []*fetched, limit uint64, hasB
 	if i := slices.IndexFunc(parts, func(p *fetched) bool { return p.damage != nil && p.after.index <= end && p.last.index > end }); i >= 0 {
 		l.Gap = parts[i].damage.Error()
 	}
+	isNeeded := c.isWanted(h.DataUntil.Add(time.Millisecond)) // up to then, the parent lineage has the data
+	isExpired := hasBackup && end == l.backupIndex && c.isBeforeKeptLog()
+	l.IsIncomplete = end < confirmed && isNeeded && !isExpired
 	return true
+}
+
+// confirmedIndex returns the index that a lineage is known to have reached in the target. A damaged
+// part does not confirm its own entries, because a crash may have torn the last one.
+func (h *history) confirmedIndex(parts []*fetched) uint64 {
+	index := h.backupIndex
+	for _, b := range h.beats {
+		index = max(index, b.shipped.index)
+	}
+	for _, p := range parts {
+		index = max(index, p.after.index)
+		if p.damage == nil {
+			index = max(index, p.last.index)
+		}
+	}
+	return index
+}
+
+// isBeforeKeptLog reports whether the wanted time lies between two backups whose log retention has
+// deleted, or that never had one. Retention may spare one older part; see pruneLog.
+func (c *Choice) isBeforeKeptLog() bool {
+	h := c.line[0]
+	next := len(h.series.entries) - len(c.entries) - 1
+	return !c.before.IsZero() && next >= 0 && (len(h.parts) < 2 || !h.parts[1].time.Before(h.series.entries[next].time))
 }
 
 func maxTime(a, b time.Time) time.Time { return slices.MaxFunc([]time.Time{a, b}, time.Time.Compare) }

@@ -409,6 +409,10 @@ func (s *server) restore(want Want) (*disk, *Log) {
 		return nil
 	}))
 	must.Equal(s.t, "the last index", l.Index, uint64(len(d.commands)))
+	if l.IsIncomplete && !want.Before.Equal(l.WholeBefore()) {
+		_, upToGap := s.restore(Want{Lineage: want.Lineage, Before: l.WholeBefore()})
+		must.Equal(s.t, "the restore up to the gap", []any{upToGap.IsIncomplete, upToGap.Index}, []any{false, l.Index})
+	}
 	if want.Before.IsZero() && l.Gap == "" {
 		d.lineage.Detail = lineage.WantsLatest
 	}

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"path/filepath"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -194,9 +195,39 @@ func TestRestoreStopsAtAMissingOrDamagedPart(t *testing.T) {
 				if !strings.Contains(l.Gap, c.gap) || l.Until.After(whole) || whole.Sub(l.Until) > 5*time.Second || (len(l.Later) == 0) != c.isLast {
 					t.Errorf("the log ends at %s because %q, without %v", l.Until, l.Gap, l.Later)
 				}
+				isIncomplete := func(before time.Time) bool { return s.expectRestore(Want{Before: before}, "a").IsIncomplete }
+				must.Equal(t, "incomplete without a time, with a later one, and up to the gap",
+					[]bool{l.IsIncomplete, isIncomplete(s.Now()), isIncomplete(l.WholeBefore())}, []bool{true, true, false})
 			})
 		})
 	}
+}
+
+func TestTornLastPartIsNoLossUntilAHeartbeatConfirmsIt(t *testing.T) {
+	withThreeBackups(t, func(t *testing.T, s *server, dir string) {
+		s.ship("a")
+		s.ship("b")
+		must.NoError(t, os.Truncate(s.lastPart(), 30))
+		pass(beatInterval)
+		must.Equal(t, "incomplete with the heartbeat", s.expectRestore(Want{}, "a").IsIncomplete, true)
+		must.NoError(t, os.RemoveAll(filepath.Join(filepath.Dir(filepath.Dir(s.lastPart())), aliveFolder)))
+		l := s.expectRestore(Want{}, "a")
+		must.Equal(t, "incomplete without it, and the gap", []bool{l.IsIncomplete, l.Gap != ""}, []bool{false, true})
+	})
+}
+
+func TestMissingFirstPartAfterAnOlderBackupIsALoss(t *testing.T) {
+	withThreeBackups(t, func(t *testing.T, s *server, _ string) {
+		s.ship("a")
+		first := s.lastPart()
+		s.ship("b")
+		s.ship("c")
+		evening := s.Now()
+		s.passDays(1)
+		must.Equal(t, "incomplete with all parts", s.expectRestore(Want{Before: evening}, "a b c").IsIncomplete, false)
+		must.NoError(t, os.Remove(first))
+		must.Equal(t, "incomplete without the first", s.expectRestore(Want{Before: evening}, "").IsIncomplete, true)
+	})
 }
 
 func flipByte(file string) error {
@@ -253,7 +284,8 @@ func TestLogIsDeletedWithTheBackupThatItFollows(t *testing.T) {
 			s.passDays(1)
 		}
 		s.expectRestore(Want{Before: evenings[2]}, "a b c")
-		must.Equal(t, "an older backup has a gap", s.expectRestore(Want{Before: evenings[1]}, "a").Gap != "", true)
+		l := s.expectRestore(Want{Before: evenings[1]}, "a")
+		must.Equal(t, "an older backup has a gap, and whether that is a loss", []bool{l.Gap != "", l.IsIncomplete}, []bool{true, false})
 
 		c, err := Find(t.Context(), dir, Want{})
 		must.NoError(t, err)

@@ -212,7 +212,7 @@ func TestLogOfAnAbandonedHistoryIsNotReplayedOntoABackupOfRelease030(t *testing.
 		must.NoError(t, os.Rename(logs+".hidden", logs))
 
 		l := older.expectRestore(Want{}, "x")
-		must.Equal(t, "the reason, and the undone revocations", []any{strings.Contains(l.Gap, "after a downgrade"), len(l.Later)}, []any{true, 0})
+		must.Equal(t, "the reason, the undone revocations, and a loss", []any{strings.Contains(l.Gap, "after a downgrade"), len(l.Later), l.IsIncomplete}, []any{true, 0, false})
 	})
 }
 
@@ -228,6 +228,22 @@ func TestRestoreOfAnEndedLineageClaimsNoTimeOfTheAbandonedEntries(t *testing.T) 
 		}
 		l := second.expectRestore(Want{Lineage: second.Current().ID}, "a")
 		must.Equal(t, "the data ends before b", l.Until.Before(began.Add(2*time.Second)), true)
+	})
+}
+
+func TestGapAtTheStartOfALineageLeavesTheDataThatItWasRestoredWith(t *testing.T) {
+	withThreeBackups(t, func(t *testing.T, first *server, _ string) {
+		began := first.Now()
+		first.ship("a", "b", "c")
+		first.stop()
+		second := first.startRestored(Want{Before: began.Add(2 * time.Second)}, lineage.Active, func(s *server) { s.hangs.Store(true) })
+		second.ship("d")
+		second.ship("e")
+		second.stop()
+		must.NoError(t, os.Remove(second.Locate(second.parts()[0].name)))
+		l := second.expectRestore(Want{Lineage: second.Current().ID}, "a")
+		upToGap := second.expectRestore(Want{Lineage: second.Current().ID, Before: l.WholeBefore()}, "a")
+		must.Equal(t, "incomplete without a time, and up to the gap", []bool{l.IsIncomplete, upToGap.IsIncomplete}, []bool{true, false})
 	})
 }
 

@@ -16,6 +16,7 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 	"github.com/harepost/harepost/engine/backup"
 	"github.com/harepost/harepost/engine/backups"
+	"github.com/harepost/harepost/internal/condition"
 	"github.com/harepost/harepost/internal/lineage"
 	"github.com/harepost/harepost/internal/localdir"
 	"github.com/harepost/harepost/internal/osfile"
@@ -36,7 +37,7 @@ type RestoreCmd struct {
 func (c *RestoreCmd) Help() string {
 	return `The data appears in DIR only after the whole backup has been unpacked, verified and synced to disk. Until then it is staged in DIR/.restoring if DIR exists, or else in DIR.restoring. If a restore is interrupted, run it again; a server does not start on an incomplete restore.
 
-A bucket is read with the credentials, region and endpoint of the AWS_ variables. If it has the backups of several stores, or a fork in their history, restore lists the choices and asks you to name one.
+A bucket is read with the credentials, region and endpoint of the AWS_ variables. If it has the backups of several stores, or a fork in their history, restore lists the choices and asks you to name one. If a part of the continuous backup is missing or damaged, restore fails, and prints the --at that restores the data up to that gap.
 
 Run restore as the server's user, or as root if DIR exists and belongs to that user. Then run "harepost serve --data-dir DIR", with the original --encryption-key-file if there was one. Deliveries that are pending in the restored data are sent again. For a drill or a search beside the running original, use --copy.`
 }
@@ -87,6 +88,9 @@ func (c *RestoreCmd) Run(sh *terminal.Shell) error {
 		if errors.Is(err, backup.ErrDamaged) {
 			in.suggestPrevious(sh)
 		}
+		if gap, ok := errors.AsType[*incompleteError](err); ok {
+			return fmt.Errorf("%w\nPut the file back, or give up all later data with:\n  %s", err, c.commandAt(gap.WholeBefore()))
+		}
 		return err
 	}
 	if r.replaces {
@@ -106,6 +110,18 @@ func (c *RestoreCmd) Run(sh *terminal.Shell) error {
 	}
 	report.print(sh, r.dir)
 	return nil
+}
+
+// commandAt returns this command with another --at.
+func (c *RestoreCmd) commandAt(at time.Time) string {
+	verb := "restore --at " + at.Format(millisLayout)
+	if c.Lineage != "" {
+		verb += " --lineage " + terminal.Word(c.Lineage)
+	}
+	if c.Replace {
+		verb += " --replace"
+	}
+	return condition.Command(verb, c.File, c.Dir)
 }
 
 // stage builds the data in the staging directory.

@@ -64,6 +64,13 @@ func (in *input) fetchLog(ctx context.Context, m backup.Manifest, dir string) (*
 	return l, r, nil
 }
 
+// An incompleteError refuses a restore that would lack data which the server had backed up.
+type incompleteError struct{ *backups.Log }
+
+func (e *incompleteError) Error() string {
+	return fmt.Sprintf("nothing was restored, because the data is whole only up to %s: %s", e.Until.UTC().Format(millisLayout), e.Gap)
+}
+
 // partsDir has the copies of the shipped log in the staging directory.
 const partsDir = "log"
 
@@ -74,6 +81,9 @@ func (r restoration) advance(ctx context.Context, in *input, m backup.Manifest, 
 		return parent, to, err
 	}
 	log, to, err := in.fetchLog(ctx, m, r.part(partsDir))
+	if err == nil && log != nil && log.IsIncomplete && !asCopy {
+		return parent, to, &incompleteError{log}
+	}
 	if err == nil && (to.Index > m.Index || asCopy) {
 		bar := in.newProgress("Replaying the log, in entries")
 		parent, err = r.rewrite(ctx, log, to.Index, asCopy, func(applied uint64) { bar.show(int64(applied-m.Index), int64(to.Index-m.Index)) })
