@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/harepost/harepost/internal/bodytext"
 )
 
 // An Incoming is a request that has not been verified. Receive's result may alias it.
@@ -33,6 +35,12 @@ type Request struct {
 	Confidential []Header
 
 	Verified bool // it has passed a check; false for NameNone
+}
+
+// Text returns the request's body as a script gets it: decompressed, and in UTF-8.
+func (r *Request) Text(body []byte) []byte {
+	headers := request{headers: r.Headers}
+	return bodytext.ToUTF8(bodytext.Decompress(body, headers.header("Content-Encoding")), headers.header("Content-Type"))
 }
 
 // A Response is the response to the provider.
@@ -105,6 +113,7 @@ func (p *Provider) requestOf(in *Incoming) *request {
 // provider's id for it, if it has one. Neither is verified.
 func (p *Provider) Identify(in *Incoming) (id string, isEvent bool) {
 	r := p.requestOf(in)
+	r.isRefused = true
 	if r.method != http.MethodPost && r.method != http.MethodPut || p.Check != checkNone && r.header(p.Header) == "" {
 		return "", false
 	}

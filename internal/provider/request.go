@@ -2,10 +2,12 @@ package provider
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/hex"
 	"net/url"
 	"strings"
 
+	"github.com/harepost/harepost/internal/bodytext"
 	"github.com/harepost/harepost/internal/sigformat"
 )
 
@@ -17,11 +19,13 @@ type request struct {
 	headers                       []Header
 	body                          []byte
 	hasOtherPrefix                bool
+	isRefused                     bool // so its sender may be a stranger, for whom nothing is unpacked
 
 	// document sets these.
 	isOpened bool
 	json     []byte
 	form     string
+	parts    url.Values // of a multipart form
 }
 
 // header returns the value of the first header with a name, or "".
@@ -155,15 +159,24 @@ func expandType(template string, resolve func(choice string) string) string {
 	return TypeName(text)
 }
 
-// document returns the body's JSON, or nil. GitHub and Slack may send it in a form's field "payload".
+// document returns the body's JSON, or nil. GitHub, Slack and Plex may send it in a form's field "payload".
 func (r *request) document() []byte {
-	if !r.isOpened {
-		r.isOpened, r.json = true, asJSON(r.body)
-		if _, isForm := cutPrefixFold(r.header("Content-Type"), "application/x-www-form-urlencoded"); isForm && r.json == nil {
-			r.form = string(r.body)
-			r.json = asJSON([]byte(formValue(r.form, "payload")))
-		}
+	if r.isOpened {
+		return r.json
 	}
+	body, contentType := r.body, r.header("Content-Type")
+	if !r.isRefused {
+		body = bodytext.Decompress(body, r.header("Content-Encoding"))
+	}
+	if r.isOpened, r.json = true, asJSON(body); r.json != nil {
+		return r.json
+	}
+	if _, isForm := cutPrefixFold(contentType, "application/x-www-form-urlencoded"); isForm {
+		r.form = string(body)
+	} else if _, isMultipart := cutPrefixFold(contentType, "multipart/form-data"); isMultipart && !r.isRefused {
+		r.parts = bodytext.TextFields(body, contentType)
+	}
+	r.json = asJSON([]byte(r.formField("payload")))
 	return r.json
 }
 
@@ -172,7 +185,11 @@ func (r *request) field(path string) string {
 	if value := lookup(r.document(), path); value != "" {
 		return value
 	}
-	return formValue(r.form, path)
+	return r.formField(path)
+}
+
+func (r *request) formField(name string) string {
+	return cmp.Or(r.parts.Get(name), formValue(r.form, name))
 }
 
 // formValue returns the first value of a field in a form or a query, or "".

@@ -78,3 +78,19 @@ func TestRequestThatNeedsTheHandlersResponseIsANotice(t *testing.T) {
 	}
 	in.wantConditions("inbox_response_dropped")
 }
+
+func TestForwardedSignatureHoldsForTheURLThatArrives(t *testing.T) {
+	s, _ := serve(t)
+	in := newTestInbox(s.newAccount(), "custom", `"rules":{"check":"hmac","header":"X-Mac","signedText":"{url}{body}"}`)
+	url := in.Settings.Read("").Text("url")
+	for _, c := range []struct{ path, query, want string }{
+		{"", "?order[id]=7", "/hooks?order%5Bid%5D=7"},
+		{"/bücher?own[]=1", "", "/hooks/b%C3%BCcher?own%5B%5D=1"},
+		{"?own=1", "?a=%5b+%20", "/hooks?own=1&a=%5b+%20"},
+	} {
+		in.ep.Patch("", `{"url":%q}`, in.handler.URL+c.path).Is(200)
+		got := in.handler.AwaitMessage(in.Message(in.Public.Do("POST", c.query, "{}", "X-Mac", svixuser.HexMAC(providerSecret, url+c.query+"{}"))))
+		must.Equal(t, "the target and the signature", []string{got.RequestURI, got.Header.Get("X-Mac")},
+			[]string{c.want, svixuser.HexMAC(providerSecret, "http://"+got.Host+c.want+"{}")})
+	}
+}

@@ -34,6 +34,11 @@ type refusal struct {
 // prepare makes the steps between a resolved delivery and its request: the script, the credential and
 // the provider's or the account's own signature. A step can set w.refusal or w.route.ending.
 func (w *attempter) prepare() error {
+	if len(w.received) > 0 {
+		if err := record.ReadReceived(&w.original, w.received); err != nil {
+			return err
+		}
+	}
 	if ep := w.route.endpoint; ep != nil && ep.Transforms() {
 		if err := w.transform(); err != nil || w.route.ending != nil {
 			return err
@@ -48,7 +53,8 @@ func (w *attempter) prepare() error {
 		return nil
 	}
 	if len(w.received) > 0 { // the account's own format is for its customers, and may have the provider's headers
-		return w.forward()
+		w.forward()
+		return nil
 	}
 	format, err := catalog.Shared(w.opts.Catalog, account.ID(w.record.Account), record.SignatureFormats, "")
 	if format != nil {

@@ -17,6 +17,7 @@ import (
 	"github.com/harepost/harepost/engine/internal/stored/record"
 	"github.com/harepost/harepost/engine/internal/views/reads"
 	"github.com/harepost/harepost/engine/state"
+	"github.com/harepost/harepost/internal/bodytext"
 	"github.com/harepost/harepost/internal/credential"
 	"github.com/harepost/harepost/internal/script"
 	"github.com/harepost/harepost/scheduler"
@@ -52,6 +53,9 @@ func (w *attempter) transform() error {
 	in := transform.Input{
 		Account: account.ID(w.record.Account), Endpoint: ep, Script: ep.Script,
 		EventType: w.record.Message.EventType, Payload: req.Body,
+	}
+	if len(w.received) > 0 {
+		in.Received = &w.original
 	}
 	err := w.opts.Core.Read(func(st *state.State) (err error) {
 		found := w.found
@@ -126,6 +130,8 @@ func (w *attempter) adopt(out *transform.Output) error {
 	}
 	if i := slices.Index(req.Headers, transport.Header(reads.ContentTypeOf(&w.record.Message))); out.Converted && i >= 0 {
 		req.Headers[i].Value = "application/json"
+	} else if !out.Unchanged && len(w.received) > 0 && i >= 0 {
+		req.Headers[i].Value = bodytext.TypeInUTF8(req.Headers[i].Value)
 	}
 	names := slices.Sorted(maps.Keys(out.Headers))
 	for _, name := range names {

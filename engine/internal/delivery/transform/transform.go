@@ -18,11 +18,13 @@ import (
 	"golang.org/x/net/http/httpguts"
 
 	"github.com/cespare/xxhash/v2"
+
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/meter"
 	"github.com/harepost/harepost/internal/credential"
+	"github.com/harepost/harepost/internal/provider"
 	"github.com/harepost/harepost/internal/script"
 	"github.com/harepost/harepost/internal/targeturl"
 	"github.com/harepost/harepost/internal/weburl"
@@ -53,6 +55,7 @@ type Input struct {
 
 	EventType       string
 	Payload, Params []byte
+	Received        *provider.Request // nil unless an inbox has received the payload
 }
 
 // An Output is a valid request, unless Cancel is set.
@@ -77,6 +80,9 @@ var anyURL = &targeturl.Rules{Trusted: true, MaxChars: maxURLChars}
 func (t *Transformer) Apply(stop <-chan struct{}, in *Input) (out Output, err error) {
 	ep := in.Endpoint
 	job := script.Job{Owner: OwnerOf(ep.App), Code: in.Script.Code, Payload: in.Payload}
+	if in.Received != nil && len(in.Payload) <= script.MaxPayloadBytes { // the pool refuses a larger one
+		job.Payload = in.Received.Text(in.Payload)
+	}
 	if !in.Preview {
 		job.Key = in.Account.String() + string(ep.ID[:])
 	}

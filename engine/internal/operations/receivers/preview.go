@@ -35,6 +35,7 @@ func (s *Service) FilterEvent(m *fanout.Message) *filter.Event {
 func (s *Service) TryScript(ctx context.Context, a account.ID, ep *fanout.Endpoint, code *script.Script, m *fanout.Message) (transform.Output, error) {
 	out, err := s.opts.Scripts.Apply(ctx.Done(), &transform.Input{
 		Account: a, Endpoint: ep, Script: code, Preview: true, EventType: m.EventType, Payload: m.Payload, Params: script.FitParams(m.ScriptParams),
+		Received: m.Received,
 	})
 	if err != nil || out.Cancel {
 		return out, err
