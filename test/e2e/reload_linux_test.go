@@ -18,6 +18,7 @@ import (
 	"github.com/harepost/harepost/raftstore"
 	"github.com/harepost/harepost/test/cmdtest"
 	"github.com/harepost/harepost/test/harnesstest"
+	"github.com/harepost/harepost/test/must"
 )
 
 // reload sends SIGHUP, waits for the reload and returns its log output.
@@ -66,6 +67,20 @@ func TestSIGHUPReloadsSecretFiles(t *testing.T) {
 		t.Errorf("events secret: %d %s, want the last valid one", status, text)
 	}
 	s.stop()
+}
+
+func TestReloadKeepsATokenThatCannotBeGuessed(t *testing.T) {
+	t.Parallel()
+	file := cmdtest.TempFile(t, testAdminToken)
+	s := startServer(t, "--admin-token-file", file)
+	cmdtest.WriteFile(t, file, []byte("changeme"))
+	if logs := s.reload(); !strings.Contains(logs, "shorter than 16 characters") {
+		t.Errorf("the short token is not reported:\n%s", logs)
+	}
+	for token, want := range map[string]int{testAdminToken: http.StatusOK, "changeme": http.StatusUnauthorized} {
+		status, _ := s.request("GET", "/v1/accounts", token, "")
+		must.Equal(t, "the status for "+token, status, want)
+	}
 }
 
 func TestSIGHUPReloadsEgressCA(t *testing.T) {

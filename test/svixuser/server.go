@@ -22,13 +22,16 @@ import (
 // Credentials of the servers under test.
 const (
 	AdminToken = "operator-of-the-acceptance-tests"
-	JWTSecret  = "test value"
+	JWTSecret  = "signs-the-tokens-of-the-tests"
 )
 
-// CommonFlags keeps a server's files small and its traffic on loopback.
+// OwnEndpoints is the flag of a company whose endpoints are all its own.
+const OwnEndpoints = "--restrict-endpoints=false"
+
+// CommonFlags keeps a server's files small and its traffic on loopback, which an API key's endpoints may reach.
 func CommonFlags(t *testing.T) []string {
 	return []string{
-		"--dns-resolver", harnesstest.NameServer(t).Addr(), "--egress-allow", "127.0.0.0/8",
+		"--dns-resolver", harnesstest.NameServer(t).Addr(), "--egress-allow", "127.0.0.0/8", OwnEndpoints,
 		"--max-data-bytes", strconv.Itoa(64 << 20),
 	}
 }

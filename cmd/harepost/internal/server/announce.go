@@ -139,16 +139,13 @@ func (srv *Server) blocksEvents() bool {
 	return t != nil && srv.transport.CheckRequest(context.Background(), &transport.Request{Host: t.Host, Port: t.Port, OperatorURL: true}, 0) != nil
 }
 
-// warnOfSignUp warns if accounts cannot be created, or if credentials are weak.
+// warnOfSignUp warns if accounts cannot be created, or if a key is stored in plain text.
 func (srv *Server) warnOfSignUp() {
 	if srv.cfg.Dev {
 		return
 	}
 	if !srv.cfg.OpenSignup && srv.cfg.AdminToken == "" {
 		srv.log.Warn("sign-up is closed: to create accounts, start the server with --admin-token or --open-signup")
-	}
-	if n := len(srv.cfg.AdminToken); n > 0 && n < 16 {
-		srv.log.Warn("the admin token is shorter than 16 characters and may be guessed: use a longer one")
 	}
 	if _, err := os.Stat(filepath.Join(srv.cfg.DataDir, datadir.DevAccountFile)); err == nil {
 		srv.log.Warn("this directory was used with --dev and stores an API key in plain text: revoke the key and delete the file", "file", datadir.DevAccountFile)

@@ -2,6 +2,7 @@ package server
 
 import (
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -56,7 +57,7 @@ func (c *Cmd) backupOptions() (o backups.Options, err error) {
 		return o, fmt.Errorf("--backup-schedule %w", err)
 	}
 	if c.BackupTo == "" {
-		return o, nil
+		return o, c.checkNoBackups()
 	}
 	if !backups.IsURL(c.BackupTo) && isWithin(c.BackupTo, c.DataDir) {
 		return o, fmt.Errorf("--backup-to %s is inside --data-dir %s, and would be lost with it: choose a directory on another disk, or a bucket", c.BackupTo, c.DataDir)
@@ -68,6 +69,17 @@ func (c *Cmd) backupOptions() (o backups.Options, err error) {
 		backups.DeleteVersions(o.Target)
 	}
 	return o, nil
+}
+
+// checkNoBackups refuses a setting that asks for backups on a server that makes none.
+func (c *Cmd) checkNoBackups() error {
+	for _, flag := range slices.Sorted(maps.Keys(c.setIn)) {
+		turnsOff := flag == "backup-log-interval" && c.BackupLogInterval == 0
+		if strings.HasPrefix(flag, "backup-") && flag != "backup-to" && !turnsOff {
+			return fmt.Errorf("--%s is set, but no backup is made without --backup-to: set that too, or remove --%[1]s", flag)
+		}
+	}
+	return nil
 }
 
 // isWithin reports whether path is dir or below it. Neither needs to exist.
@@ -95,13 +107,8 @@ func isTemporary(path string) bool {
 		func(dir string) bool { return dir != "" && isWithin(path, dir) })
 }
 
-// warnOfBackupFlags reports settings of backups that do not happen. That is no error, because several
-// servers may share their settings and differ only in the target.
+// warnOfBackupFlags reports settings of backups that are valid, but probably mistakes.
 func (srv *Server) warnOfBackupFlags() {
-	defaults := backupFlags{BackupSchedule: nightly, BackupKeepLast: 3, BackupKeepDays: 7, BackupKeepWeeks: 4, BackupLogInterval: 5 * time.Second, BackupKeepLogs: 2}
-	if f := srv.cfg.backupFlags; f.BackupTo == "" && f != defaults {
-		srv.log.Warn("no backups are made, although they have a schedule or a number to keep: set --backup-to")
-	}
 	if times, err := cron.Parse(srv.cfg.BackupSchedule, ""); err == nil { // backupOptions refuses any other but auto
 		for _, warning := range times.Warnings() {
 			srv.log.Warn("--backup-schedule may not run when it was meant to", "runs", times.Words(), "warning", warning)

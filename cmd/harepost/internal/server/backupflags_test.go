@@ -55,12 +55,13 @@ func TestBackupsAreNotPutIntoTheDataThroughALink(t *testing.T) {
 	}
 }
 
-func TestSettingsOfBackupsWithoutATargetAreReported(t *testing.T) {
-	for flags, want := range map[string]bool{"": false, "--backup-keep-days=30": true, "--backup-schedule=@hourly": true, "--backup-log-interval=1s": true, "--backup-keep-days=30 --backup-to=elsewhere": false} {
-		var log strings.Builder
-		srv := &Server{cfg: Config{Cmd: *mustParseServe(t, strings.Fields("--data-dir=data "+flags)...)}, log: slog.New(slog.NewTextHandler(&log, nil))}
-		srv.warnOfBackupFlags()
-		must.Equal(t, "a warning for "+flags, strings.Contains(log.String(), "set --backup-to"), want)
+func TestSettingsOfBackupsWithoutATargetAreRefused(t *testing.T) {
+	for flags, want := range map[string]bool{
+		"--backup-keep-days=7": true, "--backup-schedule=@hourly": true, "--backup-log-interval=1s": true, "--backup-delete-versions": true,
+		"": false, "--backup-to=": false, "--backup-log-interval=0": false, "--backup-keep-days=30 --backup-to=elsewhere": false,
+	} {
+		_, err := mustParseServe(t, strings.Fields("--data-dir=data "+flags)...).Load(io.Discard)
+		must.Equal(t, "an error for "+flags, err != nil && strings.Contains(err.Error(), "no backup is made without --backup-to"), want)
 	}
 }
 

@@ -185,13 +185,10 @@ func (c *clusterFlags) joinToken() (string, error) {
 }
 
 // clusterWarnings describes settings that are valid but probably mistakes.
-func (c *clusterFlags) clusterWarnings(token string) []string {
+func (c *clusterFlags) clusterWarnings() []string {
 	var list []string
 	if n := c.BootstrapExpect; n > 0 && n%2 == 0 {
 		list = append(list, fmt.Sprintf("--bootstrap-expect %d: a cluster of %d nodes is unavailable when %d fail, just like a cluster of %d: use an odd number of nodes", n, n, n/2, n-1))
-	}
-	if token != "" && len(token) < 16 {
-		list = append(list, "the join token is shorter than 16 characters and may be guessed: use a longer one")
 	}
 	if c.ClusterCert == "" {
 		list = append(list, "the nodes have no certificates, so cluster traffic is unencrypted, unauthenticated and limited to loopback: see harepost cluster certs")

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"crypto/x509"
 	"errors"
 	"fmt"
@@ -86,6 +87,7 @@ func (c *Cmd) load(logs io.Writer) (cfg Config, mistakes []error) {
 			return err
 		},
 		func() (err error) { cfg.svix, err = c.svixOptions(); return err },
+		func() error { return c.checkSecret("--svix-jwt-secret", cfg.svix.JWTSecret) },
 		func() (err error) { cfg.public, err = c.publicURL(); return err },
 		func() (err error) { cfg.console, err = c.consoleOptions(); return err },
 		func() (err error) { cfg.fanOut, err = c.fanOutOptions(); return err },
@@ -93,11 +95,12 @@ func (c *Cmd) load(logs io.Writer) (cfg Config, mistakes []error) {
 		func() (err error) { cfg.events, err = c.eventOptions(); return err },
 		func() (err error) {
 			cfg.AdminToken, err = flagvalue.ReadAdminToken(c.AdminToken, c.AdminTokenFile)
-			return err
+			return cmp.Or(err, c.checkSecret("--admin-token", cfg.AdminToken))
 		},
 		func() (err error) { cfg.backups, err = c.backupOptions(); return err },
 		c.checkCluster,
 		func() (err error) { cfg.joinToken, err = c.joinToken(); return err },
+		func() error { return c.checkSecret("--join-token", cfg.joinToken) },
 		func() (err error) {
 			cfg.rootCAs, cfg.caWarning, err = cafile.Read("--egress-ca", c.EgressCA)
 			return err

@@ -49,13 +49,13 @@ func TestDevAllowsLoopbackAndNothingElse(t *testing.T) {
 
 // Unusual cluster settings are accepted with a warning.
 func TestClusterWarnings(t *testing.T) {
-	f := func(want []string, token string, args ...string) {
+	f := func(want []string, args ...string) {
 		t.Helper()
 		c := mustParseServe(t, append([]string{"--data-dir", "x", "--node-id", "n1", "--cluster-addr", "127.0.0.1:7401"}, args...)...)
 		if err := c.checkCluster(); err != nil {
 			t.Fatal(err)
 		}
-		got := c.clusterWarnings(token)
+		got := c.clusterWarnings()
 		if len(got) != len(want) {
 			t.Fatalf("%q, want %q", got, want)
 		}
@@ -66,11 +66,11 @@ func TestClusterWarnings(t *testing.T) {
 		}
 	}
 	certs := []string{"--cluster-cert", "a", "--cluster-key", "b", "--cluster-ca", "c"}
-	f(nil, "", certs...)
-	f([]string{"no certificates"}, "a token of some length")
-	f([]string{"like a cluster of 1"}, "", append(certs, "--bootstrap-expect", "2", "--join", "127.0.0.1:7402")...)
-	f([]string{"like a cluster of 3", "may be guessed"}, "short", append(certs, "--bootstrap-expect", "4", "--join", "127.0.0.1:7402")...)
-	f([]string{"only this node"}, "", append(certs, "--cluster-advertise", "n1.example:7401", "--bootstrap-expect", "3", "--join", "n1.example:7401")...)
+	f(nil, certs...)
+	f([]string{"no certificates"})
+	f([]string{"like a cluster of 1"}, append(certs, "--bootstrap-expect", "2", "--join", "127.0.0.1:7402")...)
+	f([]string{"like a cluster of 3"}, append(certs, "--bootstrap-expect", "4", "--join", "127.0.0.1:7402")...)
+	f([]string{"only this node"}, append(certs, "--cluster-advertise", "n1.example:7401", "--bootstrap-expect", "3", "--join", "n1.example:7401")...)
 }
 
 func TestDurationFlagsAcceptDays(t *testing.T) {

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"crypto/x509"
 	"fmt"
@@ -89,7 +90,7 @@ func (r *reloader) loadEgressCA() error {
 
 func (r *reloader) loadAdminToken() error {
 	token, err := flagvalue.ReadAdminToken("", r.cfg.AdminTokenFile)
-	if err == nil {
+	if err = cmp.Or(err, r.cfg.checkSecret("--admin-token-file", token)); err == nil {
 		r.adminToken = token
 		r.api.SetAdminToken(token)
 	}
@@ -106,7 +107,7 @@ func (r *reloader) loadEventSecret() error {
 
 func (r *reloader) loadJoinToken() error {
 	token, err := r.cfg.clusterFlags.joinToken()
-	if err == nil {
+	if err = cmp.Or(err, r.cfg.checkSecret("--join-token-file", token)); err == nil {
 		r.joinToken = token
 		r.cluster.members.SetToken(token)
 	}

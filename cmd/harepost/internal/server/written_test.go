@@ -171,11 +171,11 @@ func TestBackupsInTheQuotedDirectoryAreReported(t *testing.T) {
 }
 
 func TestQuotesInASecretsFileAreKeptWithAWarning(t *testing.T) {
-	cfg, err := mustParseServe(t, "--data-dir=data", "--admin-token-file", cmdtest.TempFile(t, "\"hush\" \r\n")).Load(io.Discard)
+	cfg, err := mustParseServe(t, "--data-dir=data", "--admin-token-file", cmdtest.TempFile(t, "\"hush-hush-hush-hush\" \r\n")).Load(io.Discard)
 	must.NoError(t, err)
 	var log strings.Builder
 	(&Server{cfg: cfg, log: slog.New(slog.NewTextHandler(&log, nil))}).warnOfSecretFiles()
-	if cfg.AdminToken != `"hush"` || !strings.Contains(log.String(), "--admin-token-file has quotes") || strings.Contains(log.String(), "hush") {
+	if cfg.AdminToken != `"hush-hush-hush-hush"` || !strings.Contains(log.String(), "--admin-token-file has quotes") || strings.Contains(log.String(), "hush") {
 		t.Errorf("the token is %q, and the log %s", cfg.AdminToken, &log)
 	}
 }
@@ -192,7 +192,7 @@ func TestNoPartOfAURLOrAddressIsDropped(t *testing.T) {
 		for part, text := range map[string]string{
 			"none": "127.0.0.1:1", "user": "user:hush@127.0.0.1:1", "name": "user@127.0.0.1:1", "path": "127.0.0.1:1/a", "query": "127.0.0.1:1?a=b", "fragment": "127.0.0.1:1#a",
 		} {
-			args := []string{"--data-dir=data", "--node-id=a", "--cluster-addr=127.0.0.1:2", "--join-token=t", c.flag + "=" + c.scheme + text}
+			args := []string{"--data-dir=data", "--node-id=a", "--cluster-addr=127.0.0.1:2", "--join-token=the-token-of-the-nodes", c.flag + "=" + c.scheme + text}
 			_, err := mustParseServe(t, harness.Override(args)...).Load(io.Discard)
 			if used := part == "none" || strings.Contains(c.used, strings.Replace(part, "name", "user", 1)); used != (err == nil) ||
 				err != nil && (!strings.Contains(err.Error(), c.flag) || strings.Contains(err.Error(), "hush")) {
