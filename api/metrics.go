@@ -98,8 +98,13 @@ func (m *apiMetrics) observe(r *web.Resource, code int, took time.Duration) {
 // metricsPageBytes is the estimated size of a scrape.
 const metricsPageBytes = 256 << 10
 
-// writeMetrics handles GET /metrics.
-func (s *Server) writeMetrics(c *web.Call) error {
+// metricsFor returns the handler of GET /metrics. It refuses no credential, because a revoked token must
+// not silence the alerts.
+func (s *Server) metricsFor(isOperator func(*fasthttp.RequestHeader) bool) web.Handler {
+	return func(c *web.Call) error { return s.writeMetrics(c, isOperator(&c.HTTP.Request.Header)) }
+}
+
+func (s *Server) writeMetrics(c *web.Call, showsNames bool) error {
 	if err := c.ReserveResponse(metricsPageBytes); err != nil {
 		return err
 	}
@@ -109,10 +114,26 @@ func (s *Server) writeMetrics(c *web.Call) error {
 	c.HTTP.SetStatusCode(fasthttp.StatusOK)
 	w := new(bytes.Buffer)
 	s.metrics.set.WritePrometheus(w)
-	s.sources.WriteMetrics(w)
+	s.sources.WriteMetrics(w, showsNames)
 	if s.o.Metrics != nil {
 		s.o.Metrics(w)
 	}
-	c.HTTP.SetBody(metricdoc.Describe(w.Bytes()))
+	page := w.Bytes()
+	if !showsNames {
+		page = withoutNames(page)
+	}
+	c.HTTP.SetBody(metricdoc.Describe(page))
 	return nil
+}
+
+// withoutNames drops the series of single accounts. Every series that names a destination, a queue or an
+// endpoint is one of them.
+func withoutNames(page []byte) []byte {
+	counts := make([]byte, 0, len(page))
+	for line := range bytes.Lines(page) {
+		if !bytes.Contains(line, []byte(`account="`)) {
+			counts = append(counts, line...)
+		}
+	}
+	return counts
 }

@@ -125,10 +125,11 @@ func (s *Server) routes(own *native.Handlers, fanOut *svix.API) []web.Route {
 				"A node that lacks keys for the encrypted data is not ready.",
 			Responses: []string{"Ready"},
 		}},
-		{Method: "GET", Path: "/metrics", Scope: web.NoScope, Handle: s.writeMetrics, Flags: probe, Doc: web.Doc{
+		{Method: "GET", Path: "/metrics", Scope: web.NoScope, Handle: s.metricsFor(own.IsOperator), Flags: probe, Doc: web.Doc{
 			ID: "metrics", Tag: "Operators", Summary: "Get metrics in Prometheus text format",
-			Description: "Returns the server and process metrics for a scraper.",
-			Responses:   []string{"Metrics"},
+			Description: "Returns the server and process metrics for a scraper. Series that name an account, a destination or a queue, and the names " +
+				"of sources, need the admin token or an operator token. A request with any other credential gets the remaining metrics.",
+			Responses: []string{"Metrics"},
 		}},
 	}
 }

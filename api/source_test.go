@@ -52,7 +52,7 @@ func TestSourcesThatFailLeaveTheServerWorking(t *testing.T) {
 	})
 	list := s.do("GET", "/v1/sources", adminToken, "")
 	list.wantParts(200, `"name":"S","kind":"nats"`, `"account_name":"feeder","state":"failing"`, `"name":"source-2"`, `"pending_known":false`)
-	page := s.do("GET", "/metrics", "", "").body
+	page := s.do("GET", "/metrics", adminToken, "").body
 	if !strings.Contains(page, `harepost_source_up{source="S"} 0`) || !strings.Contains(page, `harepost_source_pending{source="S"} NaN`) {
 		t.Errorf("the metrics are %s", page)
 	}

@@ -250,6 +250,12 @@ func (h *Handlers) authenticateOperator(key []byte, closed error) (web.Caller, e
 	return caller, err
 }
 
+// IsOperator reports whether a request has the admin token, or an operator token that this node knows.
+func (h *Handlers) IsOperator(header *fasthttp.RequestHeader) bool {
+	_, err := h.authenticateOperator(h.bearer(header), errAdminClosed)
+	return err == nil
+}
+
 // authenticateOnLeader authenticates an operator token on a follower's local route. The leader
 // decides, because it knows the newest tokens and records their use. Without a leader this node's
 // state decides, so that a backup still works.

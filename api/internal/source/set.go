@@ -5,7 +5,9 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"time"
 
@@ -98,10 +100,19 @@ func (set *Set) Wait() {
 	set.running.Wait()
 }
 
-// WriteMetrics writes the metrics of all sources in Prometheus text format.
-func (set *Set) WriteMetrics(w io.Writer) {
+// WriteMetrics writes the metrics of all sources in Prometheus text format. Without showsNames, it numbers
+// them in the order of their names, which is the same on every node.
+func (set *Set) WriteMetrics(w io.Writer, showsNames bool) {
+	var all []Status
 	for _, s := range set.All {
-		st, up := s.Status(), 0
+		all = append(all, s.Status())
+	}
+	slices.SortFunc(all, func(a, b Status) int { return strings.Compare(a.Name, b.Name) })
+	for i, st := range all {
+		if !showsNames {
+			st.Name = strconv.Itoa(i + 1)
+		}
+		up := 0
 		if st.State == Reading || st.State == Waiting {
 			up = 1
 		}

@@ -151,7 +151,7 @@ func TestOutboxNamesTheSQLThatMendsATableOrItsPolicies(t *testing.T) {
 	response, err := http.Get(n.URL() + "/metrics")
 	must.NoError(t, err)
 	defer response.Body.Close()
-	if page, _ := io.ReadAll(response.Body); !strings.Contains(string(page), `harepost_source_pending{source="tenant"} NaN`) {
+	if page, _ := io.ReadAll(response.Body); !strings.Contains(string(page), `harepost_source_pending{source="1"} NaN`) {
 		t.Errorf("the metrics are %s", page)
 	}
 	db.exec(mends)

@@ -20,7 +20,7 @@ type eventFlags struct {
 	EventsFailingAfter string        `name:"events-failing-after" nodes:"same" default:"1h,6h,24h" help:"Report a destination that has had no success for each of these durations. Unless this is set, a customer's endpoint is reported once, after an hour. 0s disables the event."`
 	EventsLag          time.Duration `name:"events-lag" nodes:"same" default:"5m" help:"Report when a delivery that is ready to be attempted has waited this long. Above 5m, it also postpones the warning about a backlog at a configured limit. 0s disables the event."`
 	EventsDeadLetters  int           `name:"events-dead-letters" nodes:"same" default:"100" help:"Report when dead letters and rejections of all accounts, except of customers' messages, exceed this number in an hour. 0 disables the event."`
-	MetricsCustomers   bool          `name:"metrics-customers" nodes:"same" help:"Put the names of applications and the URLs of their endpoints into /metrics, for alerts. That path needs no key, so it has only ids by default."`
+	MetricsCustomers   bool          `name:"metrics-customers" nodes:"same" help:"Put the names of applications and the URLs of their endpoints into /metrics, for alerts. Like all names there, they need an operator token."`
 }
 
 // eventOptions validates and converts the event flags. The engine uses -1 for "disabled", because 0

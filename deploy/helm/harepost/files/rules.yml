@@ -222,8 +222,8 @@ groups:
           summary: The runs of {{ $value }} schedules do not arrive
           runbook_url: https://github.com/harepost/harepost/blob/main/docs/alerts.md#harepostschedulesfailing
       - alert: HarepostEndpointFailing
-        # These are the endpoints of inboxes and of operational webhooks. The labels customer and
-        # url need --metrics-customers, and console_url needs --public-url.
+        # These are the endpoints of inboxes and of operational webhooks. The first part needs a token. The labels
+        # customer and url need --metrics-customers, and console_url needs --public-url.
         expr: >-
           max without (instance) (
             harepost_endpoint_failing_seconds

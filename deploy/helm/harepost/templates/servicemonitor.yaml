@@ -5,7 +5,7 @@ apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor
 {{ include "harepost.metadata" (dict "root" $ "labels" .labels) }}
 spec:
-  # The label job is the service's name. /metrics needs no credentials.
+  # The label job is the service's name. The alerts need no credentials.
   selector:
     matchLabels: { {{- include "harepost.selector" $ -}} }
   endpoints:
