@@ -52,6 +52,8 @@ type Attempt struct {
 
 	// Confidential means that the response and RemoteIP may reveal a script's variables or URL.
 	Confidential bool
+	// HadCompanysVariables means that a script has run with variables that no customer may learn.
+	HadCompanysVariables bool
 
 	// URL is where the request went. An endpoint's URL can change while its deliveries wait. It is
 	// stored only if it differs from the delivery's first target, and [View] fills it in.
@@ -98,7 +100,8 @@ func AppendAttempt(dst []byte, a *Attempt) []byte {
 	b = wire.AppendBytes(b, a.ResponseBody)
 	// Each release ignores the fields after those that it knows.
 	warnings := a.Warnings
-	if len(a.Tried) > 1 && len(warnings) == 0 {
+	hasTried := len(a.Tried) > 1 || a.HadCompanysVariables
+	if hasTried && len(warnings) == 0 {
 		warnings = []string{triedWarning}
 	}
 	flags, hasIDs := a.flags(), !a.CallbackID.IsZero() || !a.FailureCallbackID.IsZero() || len(warnings) > 0
@@ -121,8 +124,11 @@ func AppendAttempt(dst []byte, a *Attempt) []byte {
 	if len(warnings) > 0 {
 		b = wire.AppendString(b, strings.Join(warnings, "\n"))
 	}
-	if len(a.Tried) > 1 {
+	if hasTried {
 		b = wire.AppendString(b, strings.Join(a.Tried, " "))
+	}
+	if a.HadCompanysVariables {
+		b = wire.AppendBool(b, true)
 	}
 	return wire.AppendBytes(dst, b)
 }
@@ -227,7 +233,10 @@ func ReadAttempt(r *wire.Reader) Attempt {
 		}
 	}
 	if len(in.Rest()) > 0 {
-		a.Tried = strings.Fields(in.String())
+		a.Tried = append([]string(nil), strings.Fields(in.String())...)
+	}
+	if len(in.Rest()) > 0 {
+		a.HadCompanysVariables = in.Bool()
 	}
 	if in.Err() != nil || a.Number == 0 || a.Outcome < OutcomeDelivered || a.Outcome > OutcomeRejected {
 		r.Fail()

@@ -48,6 +48,11 @@ type Script struct {
 // Author returns the party that has chosen the script's URLs. Either half can choose them.
 func (s *Script) Author() credential.Party { return min(s.CodeBy, s.VariablesBy) }
 
+// HasCompanysVariables reports whether the script has variables that no customer may learn.
+func (s *Script) HasCompanysVariables() bool {
+	return len(s.Variables) > 0 && s.VariablesBy == credential.Company
+}
+
 // A Job is one call of a script's handler.
 type Job struct {
 	// Owner names the customer, for fair turns. Key names the endpoint, whose jobs share a

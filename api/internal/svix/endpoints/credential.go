@@ -255,6 +255,9 @@ func checkCredentialMove(c *rest.Call, e *fanout.Endpoint) error {
 	if e.Transforms() && !c.MayReadScripts() {
 		return rest.Invalid("cannot be changed while the endpoint has a script that this token may not read: ask the sender to change the URL", "body", "url")
 	}
+	if e.Script != nil && hidesVariables(c, e.Script) {
+		return rest.Invalid("cannot be changed while the endpoint's script has the sender's variables: remove them, or ask the sender to change the URL", "body", "url")
+	}
 	o, t := e.Credential.OAuth, e.Credential.TLS
 	p := c.Party()
 	hasForeignOAuth := o != nil && !p.MayUse(o.Owner())

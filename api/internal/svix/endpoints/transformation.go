@@ -38,7 +38,7 @@ type transformationJSON struct {
 	Code *string `json:"code" schema:"minLength: 10, maxLength: 51200"`
 	// Attempts run it.
 	Enabled bool `json:"enabled"`
-	// What the script reads as webhook.env, of 16 KiB as JSON
+	// What the script reads as webhook.env, of 16 KiB as JSON. A customer sees *** for the values that the sender has set.
 	Variables map[string]string `json:"variables" schema:"type: [object, 'null'], additionalProperties: {type: string, maxLength: 16384}, maxProperties: 4096"`
 	// When it was last changed
 	UpdatedAt rest.Time `json:"updatedAt,omitzero"`
@@ -50,7 +50,7 @@ type transformationJSON struct {
 var shownScript = rest.Shown{Names: fields.NamesOf[transformationJSON]()}
 
 func getTransformation(c *rest.Call, e *fanout.Endpoint) error {
-	s := scriptOf(e)
+	s := scriptAsSeen(c, e)
 	v := transformationJSON{jsonenc.OrNull(s.Code), s.Enabled, s.Variables, rest.Time(s.UpdatedAt), false, nil}
 	if e.Script != nil {
 		v.authorJSON = showAuthor(s.Author())
@@ -111,9 +111,10 @@ func patchTransformation(c *rest.Call) error {
 	}
 	return changeHandling(c, func(e *fanout.Endpoint) error {
 		old := scriptOf(e)
-		s := old
-		apply(&s)
+		s, err := changeScript(c, e, apply)
 		switch {
+		case err != nil:
+			return err
 		case s.Enabled && s.Code == "":
 			return rest.Invalid("needs code: send it in the same request", "body", "enabled")
 		case s.Code == "" && len(s.Variables) == 0:
@@ -158,7 +159,7 @@ type transformedJSON struct {
 }
 
 func simulateTransformation(c *rest.Call, e *fanout.Endpoint) error {
-	in, s := c.Body(), scriptOf(e)
+	in, s := c.Body(), scriptAsSeen(c, e)
 	readScript(c, in)(&s)
 	if s.Code == "" {
 		in.Field("code").Required()

@@ -65,9 +65,9 @@ type requestJSON struct {
 }
 
 // showRequest returns the request of an attempt. Each part that the script has made can have its variables.
-func showRequest(c *rest.Call, a *fanout.Attempt) *requestJSON {
+func showRequest(a *fanout.Attempt, readsScript bool) *requestJSON {
 	r := a.Request
-	if c.MayReadScripts() {
+	if readsScript {
 		return &requestJSON{r.Method, r.URL, r.Headers, jsonenc.If(r.BodyChanged, string(r.Body)), r.BodyTruncated, false}
 	}
 	v := &requestJSON{Method: r.Method, URL: weburl.Masked, Body: jsonenc.If(r.BodyChanged, weburl.Masked), Hidden: true}
@@ -139,7 +139,8 @@ func showAttempt(c *rest.Call, a *fanout.Attempt, shown content) attemptJSON {
 	if c.ByCustomer() && slices.ContainsFunc(made.Tried, isInternal) {
 		made.Tried = nil
 	}
-	record := recordJSON(attemptview.Show(&c.Caller, c.MayReadScripts(), &made, target))
+	readsScript := c.MayReadScripts() && !(c.ByCustomer() && made.HadCompanysVariables)
+	record := recordJSON(attemptview.Show(&c.Caller, readsScript, &made, target))
 	if c.ByCustomer() && isInternal(made.RemoteIP) {
 		record.RemoteIP = nil
 	}
@@ -158,13 +159,13 @@ func showAttempt(c *rest.Call, a *fanout.Attempt, shown content) attemptJSON {
 		v.Trigger = 1
 	}
 	if a.Request != nil && shown == withContent {
-		v.Request = showRequest(c, a)
+		v.Request = showRequest(a, readsScript)
 		v.URL = v.Request.URL
 	}
 	switch {
 	case shown == withoutContent:
 		v.Response = "{}"
-	case a.HTTPStatus != 0 && (shown == hiddenContent || attemptview.HidesResponse(c.MayReadScripts(), &made)):
+	case a.HTTPStatus != 0 && (shown == hiddenContent || attemptview.HidesResponse(readsScript, &made)):
 		v.Response = "HIDDEN"
 	case a.Expunged:
 		v.Response = "EXPUNGED"

@@ -180,7 +180,7 @@ func TestScriptIsACustomersUntilTheCompanyHasSetBothHalves(t *testing.T) {
 	}{
 		{ep, `"variables":{"a":"1"}`, company},
 		{ep, a, company},
-		{customer, a + `,"variables":{"a":"1"},"enabled":true`, company}, // it has chosen nothing
+		{customer, a + `,"variables":{"a":"***"},"enabled":true`, company}, // it has chosen nothing
 		{customer, `"variables":{"a":"2"}`, full},
 		{ep, b, full},
 		{ep, `"enabled":true`, full},
@@ -189,10 +189,9 @@ func TestScriptIsACustomersUntilTheCompanyHasSetBothHalves(t *testing.T) {
 		{customer, b, full},
 		{ep, b, company},
 		{customer, a, full},
-		{ep, `"variables":{"a":"3"}`, full},
 		{ep, a + `,"variables":{"a":"3"},"byCustomer":true`, imported},
 		{ep, a + `,"variables":{"a":"3"}`, company},
-		{limited, b + `,"byCustomer":true,"capabilities":["ManageEndpoint","ViewEndpointSecret"]`, powerless},
+		{limited, b + `,"variables":{"a":"4"},"byCustomer":true,"capabilities":["ManageEndpoint","ViewEndpointSecret"]`, powerless},
 		{limited, b + `,"byCustomer":false`, powerless},
 		{ep, `"byCustomer":true,"capabilities":["ManageEndpoint","ViewEndpointSecret"]`, full},
 		{ep, `"byCustomer":true,"capabilities":[]`, powerless},

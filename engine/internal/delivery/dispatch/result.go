@@ -69,6 +69,7 @@ func (w *attempter) encode(lane scheduler.LaneKey, made *delivery.Attempt, statu
 	if len(w.warnings) > 0 && !w.opts.Core.Space.IsShort() {
 		made.Warnings = w.warnings
 	}
+	made.HadCompanysVariables = w.script.hasCompanysVariables
 	// The message's history stores an attempt only if the command has a URL. A filtered message gets no
 	// URL, so that the history shows no attempt.
 	if w.route.app != nil && !done.filtered {

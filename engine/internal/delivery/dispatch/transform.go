@@ -34,12 +34,12 @@ const (
 
 // A transformed holds what a script has done in the current attempt.
 type transformed struct {
-	sent         *fanout.SentRequest // nil if it has changed nothing
-	moved        bool                // the request does not go to the endpoint's URL
-	chooser      credential.Party    // of that other URL
-	confidential bool                // see delivery.Attempt
-	expiresAt    int64               // of the message's payload
-	took         time.Duration
+	sent                               *fanout.SentRequest // nil if it has changed nothing
+	moved                              bool                // the request does not go to the endpoint's URL
+	chooser                            credential.Party    // of that other URL
+	confidential, hasCompanysVariables bool                // see delivery.Attempt
+	expiresAt                          int64               // of the message's payload
+	took                               time.Duration
 }
 
 // mayUse reports whether the request's URL may get a credential of owner. The API has checked that for
@@ -73,7 +73,7 @@ func (w *attempter) transform() error {
 	began := time.Now()
 	out, err := w.opts.Scripts.Apply(w.dispatcher.stopTimer, &in)
 	w.script.took = time.Since(began) - out.Queued // or a lack of CPU would make the URL look slow, and prevent the throttle
-	w.warnings = out.Warnings
+	w.warnings, w.script.hasCompanysVariables = out.Warnings, ep.Script.HasCompanysVariables()
 	failure, isOwn := errors.AsType[*script.Failure](err)
 	switch {
 	case errors.Is(err, script.ErrBusy):

@@ -107,7 +107,8 @@ export async function transformationView({ params, query }) {
         codeField,
         jsonField("Variables", {
           name: "variables", value: script.variables, rows: 3, placeholder: '{"CHANNEL": "orders"}',
-          hint: "Optional. A JSON object of strings, which the script reads as webhook.env. Anyone who may read the script can read them.",
+          hint: ["Optional. A JSON object of strings, which the script reads as webhook.env. ",
+            isSender ? "Your customer cannot read those that you save." : "The sender's values show as ***. To change the code, replace or remove them all."],
         }),
         checkbox("Run the script before each attempt", { name: "enabled", checked: script.enabled || !script.code })),
       card({ title: "Preview", description: "Nothing is sent or saved." }, sample, tryButton("Preview"), outdated, result)),
