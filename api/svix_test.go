@@ -2,6 +2,7 @@ package api
 
 import (
 	"bufio"
+	"context"
 	"fmt"
 	"io"
 	"net/http"
@@ -13,13 +14,34 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/transport"
 )
 
 const jwtSecret = "test value"
 
+// unresolved treats a customer's URL like a name that has not been resolved, which only its attempts refuse.
+type unresolved struct{ engine.Egress }
+
+func (u unresolved) CheckRequest(ctx context.Context, req *transport.Request, wait time.Duration) *transport.BlockedError {
+	if req.Restricted {
+		return nil
+	}
+	return u.Egress.CheckRequest(ctx, req, wait)
+}
+
+// ownEndpoints lets tests create endpoints on loopback, and then applies change.
+func ownEndpoints(change func(*engine.Options)) func(*engine.Options) {
+	return func(o *engine.Options) {
+		o.Transport, o.FanOut.RestrictEndpoints = unresolved{o.Transport}, new(false)
+		if change != nil {
+			change(o)
+		}
+	}
+}
+
 // startSvix starts a server with the application "shop", and returns its account's API key.
 func startSvix(t testing.TB, change func(*engine.Options)) (*testServer, string) {
-	s := startServer(t, Options{Dev: true, Svix: SvixOptions{JWTSecret: jwtSecret}}, change)
+	s := startServer(t, Options{Dev: true, Svix: SvixOptions{JWTSecret: jwtSecret}}, ownEndpoints(change))
 	key := s.account()
 	s.do("POST", "/api/v1/app", key, `{"name":"Shop","uid":"shop"}`).want(201)
 	return s, key

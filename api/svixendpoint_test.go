@@ -25,7 +25,7 @@ type shopFixture struct {
 
 func startShop(t testing.TB) *shopFixture {
 	t.Helper()
-	s := &shopFixture{receiver: startReceiver(t, 200), testServer: startServer(t, Options{}, nil)}
+	s := &shopFixture{receiver: startReceiver(t, 200), testServer: startServer(t, Options{}, ownEndpoints(nil))}
 	s.key = s.trustedKey()
 	s.do("POST", "/api/v1/app", s.key, `{"name":"Shop","uid":"shop"}`).want(201)
 	s.do("POST", shopPath+"/endpoint", s.key, s.endpointBody(`"uid":"erp"`)).want(201)
@@ -94,7 +94,7 @@ func TestEndpointHeadersAreCheckedAndMatchInAnyCase(t *testing.T) {
 
 func TestEndpointOutsideVerifiedDomainsNeedsTrustedAccount(t *testing.T) {
 	t.Parallel()
-	s := &shopFixture{testServer: startServer(t, Options{}, nil)}
+	s := &shopFixture{testServer: startServer(t, Options{}, ownEndpoints(nil))}
 	s.key = s.account()
 	s.addVerifiedDomain(s.key, "example.com")
 	s.do("POST", "/api/v1/app", s.key, `{"name":"Shop","uid":"shop"}`).want(201)

@@ -35,6 +35,9 @@ type Endpoint struct {
 type EndpointOptions struct {
 	Secret  string            `json:"secret,omitempty"` // default: a random one
 	Headers map[string]string `json:"headers,omitempty"`
+
+	// TrustURL approves the URL as your own, so that it may reach the server's --egress-allow.
+	TrustURL bool `json:"trustUrl,omitempty"`
 }
 
 // An EndpointChange sets the fields that are not nil. An empty UID or list, or a ThrottleRate of 0,

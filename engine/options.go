@@ -219,8 +219,9 @@ type FanOutOptions struct {
 	EndpointsPerApp int
 
 	// RestrictEndpoints lets an application's endpoint reach only the addresses of a restricted one,
-	// unless its URL was approved. It does not apply to inboxes and operational webhooks.
-	RestrictEndpoints bool
+	// unless its URL was approved. It does not apply to inboxes and operational webhooks. Default
+	// true, except with Options.DevLoopback.
+	RestrictEndpoints *bool
 
 	// BudgetBytes is how much data the customer of one application can cause immediately, and again
 	// every 30 days; see WithCustomer. Its tasks get one more attempt every five minutes. Default
@@ -234,6 +235,11 @@ type FanOutOptions struct {
 	// ScriptProcesses is how many of those processes run well-behaved scripts. Half as many and one
 	// more run the others. Default: the number of processors, at most 8.
 	ScriptProcesses int
+}
+
+// Restricts returns RestrictEndpoints, or its default.
+func (o *FanOutOptions) Restricts(devLoopback bool) bool {
+	return *cmp.Or(o.RestrictEndpoints, new(!devLoopback))
 }
 
 func (o *FanOutOptions) withDefaults() {

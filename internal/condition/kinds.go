@@ -145,7 +145,7 @@ var (
 	NoBackups = declare(Kind{"no_backups", Notice, OperatorOnly, false, "backup", "No backups",
 		"Start the server with --backup-to, unless you take backups in another way."})
 	EndpointsUnrestricted = declare(Kind{"endpoints_unrestricted", Notice, OperatorOnly, false, "endpoint", "Endpoints reach your network",
-		"Approve the endpoints that need a private address, and then start the server with --restrict-endpoints."})
+		"Approve the endpoints that need a private address, and then turn --restrict-endpoints on."})
 	SourceFailing = declare(Kind{"source_failing", Error, Affected, false, "source", "Source unreadable",
 		"Repair the connection or the source's URL; its requests wait there."})
 	SourceLagging = declare(Kind{"source_lagging", Warning, Affected, false, "source", "Source lags",

@@ -83,15 +83,10 @@ func (a *SvixAPI) Create(ctx context.Context, uid string, targets []string) erro
 	return err
 }
 
-// createEndpoint creates an endpoint, and approves its URL if the server has --restrict-endpoints.
+// createEndpoint creates an endpoint, and approves its URL, which may be a private one.
 func (a *SvixAPI) createEndpoint(ctx context.Context, app string, index int, target string) error {
-	var created struct{ NeedsApproval bool }
-	path := "/api/v1/app/" + app + "/endpoint"
-	err := a.fetch(ctx, fasthttp.MethodPost, path, fmt.Appendf(nil, `{"url":%q,"uid":"e%d"}`, target, index), &created, fasthttp.StatusCreated)
-	if err != nil || !created.NeedsApproval {
-		return err
-	}
-	return a.call(ctx, fasthttp.MethodPatch, fmt.Sprintf("%s/e%d", path, index), fmt.Appendf(nil, `{"url":%q,"trustUrl":true}`, target), fasthttp.StatusOK)
+	body := fmt.Appendf(nil, `{"url":%q,"uid":"e%d","trustUrl":true}`, target, index)
+	return a.call(ctx, fasthttp.MethodPost, "/api/v1/app/"+app+"/endpoint", body, fasthttp.StatusCreated)
 }
 
 // SetFilter gives an application's first endpoint a filter, which only Harepost has.

@@ -59,6 +59,9 @@ func get(c *rest.Call) error {
 
 func create(c *rest.Call) error {
 	e, err := readNew(c, c.Body())
+	if err == nil && !e.Polling {
+		err = findReach(c, &e.Target).check(c, &e, "url")
+	}
 	if err != nil {
 		return err
 	}
@@ -67,7 +70,6 @@ func create(c *rest.Call) error {
 		return err
 	}
 	c.ResponseStored = true
-	c.Warn(BlockedWarning(c, &e, true))
 	return jsonenc.Respond(c.HTTP, fasthttp.StatusCreated, showEndpoint(c, &e))
 }
 
@@ -92,8 +94,10 @@ func Import(c *rest.Call) error {
 	if err != nil {
 		return err
 	}
-	c.Warn(BlockedWarning(c, &e, false)) // a lookup for each endpoint would slow an import down
-	return jsonenc.Respond(c.HTTP, rest.CreatedOrOK(created), showEndpoint(c, &e))
+	shown := showEndpoint(c, &e)
+	shown.Unreachable = BlockedWarning(c, &e, false) // a lookup for each endpoint would slow an import down
+	c.Warn(shown.Unreachable)
+	return jsonenc.Respond(c.HTTP, rest.CreatedOrOK(created), shown)
 }
 
 // readNew reads a new endpoint, which may come with a secret and headers.
@@ -123,6 +127,9 @@ func updateSettings(c *rest.Call, partial bool) error {
 	given, secret, headers := readSettings(c, in, partial), in.Field("secret"), readHeaders(in.Field("headers"), partial)
 	given.values.UID = c.UIDOrPath(given.values.UID, "endpoint", fanout.EndpointPrefix)
 	headers.keepsHidden = true // this route cannot list them as sensitive
+	if c.Err() == nil {
+		given.restriction.reach = findReach(c, &given.values.Target)
+	}
 	e, created, err := update(c, !partial, given.restriction, func(c *rest.Call, e *fanout.Endpoint) error {
 		// An endpoint is read without its headers, so typed clients write it back with none.
 		if err := cmp.Or(keepSecret(c, secret, e), given.apply(c, e)); err != nil || headers.isEmpty() {
@@ -153,7 +160,10 @@ func update(c *rest.Call, upsert bool, asked restriction, change func(*rest.Call
 		}
 		restrictIfSteered(c, &old, e)
 		asked.apply(e)
-		return nil
+		if e.Target == old.Target || e.Polling {
+			return nil
+		}
+		return asked.reach.check(c, e, "url")
 	})
 	if err == nil {
 		c.WarnOfErasedUID(old.UID, e.UID)

@@ -26,10 +26,11 @@ type JSON struct {
 	// Present and true if it is read instead of called. Its url is then https://polling.invalid/.
 	Polling    bool `json:"polling,omitzero"`
 	Restricted bool `json:"restricted" schema:"optional: true"`
+	// Only from an import: why the server will not call the endpoint, with the remedy
+	Unreachable string `json:"unreachable,omitzero" schema:"maxLength: 2048, examples: ['no message will arrive, because the URL is blocked']"`
 	// Present and true if its url was approved with trustUrl
 	Approved bool `json:"approved,omitzero" schema:"examples: [true]"`
-	// Present and true if it reaches only the addresses of a restricted endpoint, because the server has
-	// --restrict-endpoints and its url was not approved
+	// Present and true if it reaches only the addresses of a restricted endpoint, because its url was not approved
 	NeedsApproval bool `json:"needsApproval,omitzero" schema:"examples: [true]"`
 	// The settings that are in effect, by the names of their routes; absent if there are none
 	Features []string `json:"features,omitempty" schema:"items: {enum: [filter, transformation, oauth, mtls, signature-secret, order]}, maxItems: 6, examples: [[filter, mtls]]"`

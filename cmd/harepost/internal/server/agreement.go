@@ -100,6 +100,7 @@ func (c *Config) parsedValues() map[string]any {
 		"portal-egress-allow":    asRanges(c.portalAllow),
 		"egress-proxy-bypass":    asSet(c.EgressProxyBypass),
 		"portal-frame-ancestors": asSet(c.PortalFrameAncestors),
+		"restrict-endpoints":     c.fanOut.Restricts(c.Dev),
 		"source":                 asSet(c.sources()),
 		"svix-retry-schedule":    c.fanOut.RetrySchedule,
 		"events-failing-after":   c.events.FailingAfter,

@@ -169,7 +169,7 @@ func (im *importer) writeEndpoint(ctx context.Context, s Subject, e *endpoint, p
 	// A copy that keeps its URL can take the parts as it is, and so misses no message.
 	if len(pending) > 0 && (present == nil || present.URL != e.URL) {
 		request.Disabled, request.Metadata = true, marked(e.Metadata, true)
-		if written, err = im.put(ctx, s, path, request); !written {
+		if written, err = im.put(ctx, s, path, request, nil); !written {
 			return false, err
 		}
 	}

@@ -48,11 +48,15 @@ type importer struct {
 	unchecked  sync.Map              // the details that reportUnchecked has reported
 	options    func() map[string]any // see readOptions
 
-	keepsRestriction bool // each copy is restricted if its source is, whatever TrustURLs is, and its script keeps its author
+	nameUnreachable  func(s Subject, why string) // of an endpoint that was copied
+	keepsRestriction bool                        // each copy is restricted if its source is, whatever TrustURLs is, and its script keeps its author
 }
 
 func newImporter(ctx context.Context, o Options) *importer {
 	im := &importer{Options: o, recorder: &recorder{onProgress: o.Progress}}
+	im.nameUnreachable = func(s Subject, why string) {
+		im.report(s, unreachable, why, "if the URL is your own, run "+s.command("update", "--target URL --trust-target"))
+	}
 	im.options = sync.OnceValue(func() map[string]any { return im.readOptions(ctx) })
 	return im
 }
@@ -163,18 +167,24 @@ func (im *importer) copyApp(ctx context.Context, app svixapi.App) error {
 
 // write stores and counts one object. A refusal of only this object is reported, and no error.
 func (im *importer) write(ctx context.Context, s Subject, path string, object any) (written bool, err error) {
-	if written, err = im.put(ctx, s, path, object); written {
+	var stored struct {
+		Unreachable string `json:"unreachable,omitempty"`
+	}
+	if written, err = im.put(ctx, s, path, object, &stored); written {
 		im.count(s, Counts{Copied: 1})
+	}
+	if stored.Unreachable != "" {
+		im.nameUnreachable(s, stored.Unreachable)
 	}
 	return written, err
 }
 
 // put is like write, but counts the object only if it is refused.
-func (im *importer) put(ctx context.Context, s Subject, path string, object any) (written bool, err error) {
+func (im *importer) put(ctx context.Context, s Subject, path string, object, out any) (written bool, err error) {
 	if im.DryRun {
 		path = "/dry-run" + path
 	}
-	switch _, err = im.Destination.Do(ctx, http.MethodPut, path, object, nil); {
+	switch _, err = im.Destination.Do(ctx, http.MethodPut, path, object, out); {
 	case isRefusal(err):
 		im.fail(s, refused, err)
 		return false, nil

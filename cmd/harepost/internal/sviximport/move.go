@@ -75,6 +75,7 @@ func Move(ctx context.Context, o MoveOptions) (MoveResult, error) {
 	m := &mover{MoveOptions: o, began: time.Now(), result: MoveResult{Stage: Copying, Held: []string{}}}
 	m.im = newImporter(ctx, Options{Source: o.From.FanOut, Destination: o.To.FanOut, Secrets: o.Secrets, Progress: func(Totals) {}})
 	m.im.keepsRestriction = true
+	m.im.nameUnreachable = func(s Subject, why string) { m.Progress("warning: "+s.Title()+": "+why, false) } // a problem would stop the move
 	err := m.run(ctx)
 	m.result.Problems = m.im.sortedProblems()
 	return m.result, err

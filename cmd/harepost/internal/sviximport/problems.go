@@ -53,6 +53,7 @@ const (
 	consumers       = "consumers"
 	unchecked       = "unchecked"
 	disabled        = "disabled"
+	unreachable     = "unreachable"
 	notReplaced     = "not_replaced"
 	notInSource     = "not_in_source"
 	refused         = "refused"

@@ -19,19 +19,19 @@ func wantHeaderWarning(r svixuser.Response, text string) {
 	r.Require(strings.Contains(warningOf(r), text), "the warning is %q, and lacks %q", warningOf(r), text)
 }
 
-func TestBlockedURLIsAcceptedWithItsRemedy(t *testing.T) {
+func TestBlockedURLIsRefusedWithItsRemedy(t *testing.T) {
 	s, _ := serve(t)
 	org, local := s.newAccount(), svixuser.NewReceiver(t, 200).URL
 	app := org.NewApp()
 	const remedy = "--egress-allow 127.0.0.0/8,10.0.0.0/8"
-	wantHeaderWarning(app.Post("/endpoint", `{"url":%q}`, privateURL).Is(201), remedy)
-	wantHeaderWarning(org.Post("/operational-webhook/endpoint", `{"url":%q,"disabled":true}`, privateURL).Is(201), remedy)
-	org.NewInbox("none", svixuser.Member("forwardTo", privateURL)).Settings.Read("").Mentions(remedy)
+	app.Post("/endpoint", `{"url":%q}`, privateURL).Invalid("body", "url").Mentions(remedy)
+	org.Post("/operational-webhook/endpoint", `{"url":%q,"disabled":true}`, privateURL).Invalid("body", "url").Mentions(remedy)
+	org.Root().Post("/v1/fan-out/inbox", `{"name":"a","provider":"none","forwardTo":%q}`, privateURL).Invalid("body", "forwardTo").Mentions(remedy)
 
 	ep := app.NewEndpoint(local)
 	must.Equal(t, "the warning for an allowed URL", warningOf(ep.Patch("", `{"url":%q}`, local+"?2").Is(200)), "")
 	wantHeaderWarning(ep.Put("/oauth", `{"tokenUrl":%q,"clientId":"c","clientSecret":"s"}`, privateURL).Is(204), "token URL is blocked")
-	wantHeaderWarning(app.NewEndpoint(local).Patch("", `{"url":%q}`, privateURL).Is(200), remedy)
+	ep.Patch("", `{"url":%q}`, privateURL).Invalid("body", "url").Mentions(remedy)
 	wantHeaderWarning(app.NewEndpoint(local).Patch("", `{"restricted":true}`).Is(200), "--trust-target")
 }
 
@@ -39,13 +39,14 @@ func TestCustomerAndCompanyEachGetTheirOwnRemedy(t *testing.T) {
 	s, _ := serve(t, svixuser.Retries("none"))
 	app := s.newAccount().NewApp()
 	customer := app.As(app.CustomerToken())
-	created := customer.Post("/endpoint", `{"url":%q}`, svixuser.NewReceiver(t, 200).URL).Is(201)
-	wantHeaderWarning(created, "must have a public address")
+	local := svixuser.NewReceiver(t, 200).URL
+	refusal := customer.Post("/endpoint", `{"url":%q}`, local).Invalid("body", "url").Mentions("must have a public address")
+	app.NewEndpoint(local).Patch("", `{"restricted":true}`).Is(200)
 	msg := app.Send("a")
 	attempts := msg.As(customer.Token).AwaitAttempts(1).Mentions("must have a public address")
 	app.Settle()
 	conditions := customer.Read("/conditions").Mentions("its address must be public")
-	for _, text := range []string{warningOf(created), attempts.Body, conditions.Body} {
+	for _, text := range []string{refusal.Body, attempts.Body, conditions.Body} {
 		if strings.Contains(text, "trust") || strings.Contains(text, "--") || strings.Contains(text, "operator") {
 			t.Errorf("the customer reads %s", text)
 		}

@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/harepost/harepost/test/harnesstest"
+	"github.com/harepost/harepost/test/must"
 	"github.com/harepost/harepost/test/svixuser"
 )
 
@@ -142,11 +144,13 @@ func TestAPIKeyOfUntrustedAccountNeedsVerifiedDomain(t *testing.T) {
 }
 
 func TestCustomerEndpointNeedsPortalEgressAllow(t *testing.T) {
-	s, org := serve(t, svixuser.Retries("none"))
+	names := harnesstest.NameServer(t)
+	must.NoError(t, names.SetType("inside.example", "A", "127.0.0.1"))
+	s, org := serve(t, svixuser.Retries("none"), "--dns-resolver", names.Addr())
 	app, changed, r := svixuser.Subscribe(org, 200)
 	first, token := app.Deliver("a"), app.CustomerToken() // leaves an idle connection to the receiver
-	changed.As(token).Patch("", `{"url":"%s/changed"}`, r.URL).Is(200)
-	app.As(token).NewEndpoint(r.URL)
+	changed.As(token).Patch("/headers", `{"headers":{"X-Original-Url":"/admin"}}`).Is(204)
+	app.As(token).NewEndpoint(strings.Replace(r.URL, "127.0.0.1", "inside.example", 1))
 	for _, attempt := range app.Deliver("a").AwaitAttempts(2).Items() {
 		attempt.Has(`{"status":2,"responseStatusCode":0}`)
 	}

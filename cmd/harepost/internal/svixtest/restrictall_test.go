@@ -1,8 +1,10 @@
 package svixtest
 
 import (
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/harepost/harepost/test/harnesstest"
 	"github.com/harepost/harepost/test/must"
@@ -17,6 +19,12 @@ func wantBlocked(app svixuser.Resource) {
 	app.Send("a").AwaitAttempts(1).Mentions("must have a public address")
 }
 
+// useDefault restarts the server without the flag of the other tests.
+func (s *testServer) useDefault() {
+	s.flags = slices.DeleteFunc(s.flags, func(flag string) bool { return flag == svixuser.OwnEndpoints })
+	s.restart()
+}
+
 func TestRestrictEndpointsBlocksEveryURLThatWasNotApproved(t *testing.T) {
 	s, _ := serve(t, svixuser.Retries("none"))
 	org, internal := s.newAccount(), svixuser.NewReceiver(t, 200)
@@ -25,24 +33,66 @@ func TestRestrictEndpointsBlocksEveryURLThatWasNotApproved(t *testing.T) {
 	internal.AwaitMessage(app.Send("a"))
 	before := ep.Read("")
 
-	s.restart(restrictAll)
+	s.useDefault()
 	wantBlocked(app)
 	ep.Read("").Has(`{"restricted":false,"needsApproval":true,"updatedAt":%q}`, before.Text("updatedAt"))
-	wantHeaderWarning(org.NewApp().Post("/endpoint", `{"url":%q}`, internal.URL).Is(201), "--trust-target")
 	setScript(ep, `w.url += "/admin"`)
 	wantBlocked(app)
 	app.As(app.CustomerToken()).Child("/endpoint", ep.ID).Patch("", `{"url":%q,"trustUrl":true}`, internal.URL).Invalid("body", "trustUrl")
 	must.Equal(t, "requests to the internal service", len(internal.Arrivals()), 1)
 
 	ep.Patch("", `{"url":%q,"trustUrl":true}`, internal.URL).Is(200).Has(`{"approved":true}`)
-	s.restart(restrictAll)
-	internal.AwaitMessage(app.Send("a"))
-	ep.Patch("", `{"url":%q}`, internal.URL+"/other").Is(200).Has(`{"restricted":false,"needsApproval":true}`)
-	wantBlocked(app)
-
 	s.restart()
 	internal.AwaitMessage(app.Send("a"))
 	s.stopAndCheck()
+}
+
+func TestNewURLOutOfReachIsRefusedAndOtherChangesWork(t *testing.T) {
+	s, _ := serve(t)
+	org, internal := s.newAccount(), svixuser.NewReceiver(t, 200)
+	app := org.NewApp()
+	stored := app.NewEndpoint(internal.URL)
+	s.useDefault()
+
+	other := internal.URL + "/other"
+	for _, refusal := range []svixuser.Response{
+		app.Post("/endpoint", `{"url":%q}`, other),
+		app.Put("/endpoint/by-uid", `{"url":%q}`, other),
+		stored.Patch("", `{"url":%q}`, other),
+		stored.Put("", `{"url":%q}`, other),
+	} {
+		refusal.Invalid("body", "url").Mentions("trustUrl").Require(!strings.Contains(refusal.Body, "egress-allow"), "it names a setting")
+	}
+	app.Read("/endpoint").Lists(stored.ID)
+	refusal := app.As(app.CustomerToken()).Post("/endpoint", `{"url":%q}`, other).Invalid("body", "url").Mentions("public address")
+	refusal.Require(!strings.Contains(refusal.Body, "trustUrl"), "it advises a customer to approve the URL")
+	app.Post("/endpoint", `{"url":%q,"trustUrl":true}`, privateURL).Invalid("body", "url").Mentions("--egress-allow")
+
+	stored.Patch("", `{"description":"orders"}`).Is(200)
+	stored.Put("", `{"url":%q,"description":"billing"}`, internal.URL).Is(200).Has(`{"needsApproval":true}`)
+	app.NewEndpoint("https://unknown.example/") // it may resolve later
+	app.NewEndpoint(other, `"trustUrl":true`)
+	internal.AwaitMessage(app.Send("a"))
+}
+
+func TestEndpointThatMissedItsApprovalIsNamedAndLosesNothing(t *testing.T) {
+	names := harnesstest.NameServer(t)
+	must.NoError(t, names.SetType("orders.example", "A", "127.0.0.1"))
+	s, _ := serve(t, "--dns-resolver", names.Addr())
+	org, internal := s.newAccount(), svixuser.NewReceiver(t, 200)
+	app, url := org.NewApp(), strings.Replace(internal.URL, "127.0.0.1", "orders.example", 1)
+	ep := app.NewEndpoint(url)
+	s.useDefault()
+	msg := app.Send("a")
+	msg.AwaitAttempts(1)
+	s.restart() // the name is no longer cached
+	org.Root().Read("/v1/conditions").Has(`{"verdict":"warning"}`).Mentions(ep.ID + " --target URL --trust-target")
+
+	ep.Patch("", `{"url":%q,"trustUrl":true}`, url).Is(200)
+	s.advance(time.Minute)
+	internal.AwaitMessage(msg)
+	msg.AwaitAttempts(2)
+	org.Root().Read("/v1/conditions").Has(`{"verdict":"ok"}`)
 }
 
 func TestRestrictEndpointsCoversTheTokenURL(t *testing.T) {
@@ -78,7 +128,7 @@ func TestNoticeNamesTheRiskAndListsWhatTheSettingWouldBlock(t *testing.T) {
 
 	app.NewEndpoint("http://127.0.0.2:8000/open-to-customers")
 	app.NewEndpoint("http://127.0.0.1:8000/approved", `"trustUrl":true`)
-	app.NewEndpoint("http://127.0.0.1:8000/restricted", `"restricted":true`)
+	app.NewEndpoint("http://127.0.0.1:8000/restricted").Patch("", `{"restricted":true}`).Is(200)
 	org.Admin().Read(all).Mentions("can reach 127.0.0.0/8").Mentions("harepost status --kind endpoints_unrestricted").Has(`{"verdict":"notice"}`)
 	org.Admin().Read(detailed).Count(1).Mentions("would block 0 endpoints")
 

@@ -113,6 +113,8 @@ func (s *Service) reportEndpoint(sv *condition.Survey, cache *state.HistoryCache
 		h, err = s.presentHealth(a, ep)
 	}
 	verdict := s.judge(a, ep.ID, &h, sv.Now)
+	awaitsApproval := s.awaitsApproval(a, ep, &h)
+	verdict.IsFailing = verdict.IsFailing || awaitsApproval
 	dropped, filterErr := s.countFiltered(cache, a, ep)
 	never := ""
 	if !ep.Disabled {
@@ -130,6 +132,8 @@ func (s *Service) reportEndpoint(sv *condition.Survey, cache *state.HistoryCache
 
 	r := s.newEndpointReport(sv, a, view, ep)
 	switch {
+	case awaitsApproval:
+		r.addUnapproved(&h)
 	case h.Blocked:
 		r.add(condition.EndpointBlocked, h.BlockedSince, &h, r.command("endpoints order show"),
 			"is blocked by its message %s, which has failed permanently (%s)%s", h.Cause.Message, causeText(h.Cause), waitingText(h.Waiting))

@@ -13,6 +13,7 @@ import (
 	"github.com/harepost/harepost/engine/internal/objects/catalog"
 	"github.com/harepost/harepost/engine/internal/stored/record"
 	"github.com/harepost/harepost/internal/condition"
+	"github.com/harepost/harepost/internal/customer"
 	"github.com/harepost/harepost/internal/panics"
 	"github.com/harepost/harepost/internal/phrase"
 )
@@ -122,4 +123,28 @@ func (s *Service) needsPrivateAddress(ctx context.Context, ep *fanout.Endpoint) 
 	}
 	o := ep.Credential.OAuth
 	return needs(ep.Target.Host, ep.Target.Port) || o != nil && !o.ByCustomer && needs(o.TokenURL.Host, o.TokenURL.Port)
+}
+
+// repeatedLookupWait bounds the lookup of a name that an attempt has resolved, but that may have left the cache.
+const repeatedLookupWait = 250 * time.Millisecond
+
+// awaitsApproval reports whether ep fails only because its URL is not approved. No retry can change that.
+func (s *Service) awaitsApproval(a account.ID, ep *fanout.Endpoint, h *customer.Health) bool {
+	if ep.Disabled || h.State != customer.Failing || h.Cause == nil || h.Cause.Code != condition.CodeBlocked || !s.catalog.NeedsApproval(a, ep) {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(s.core.Context(), repeatedLookupWait)
+	defer cancel()
+	return s.needsPrivateAddress(ctx, ep)
+}
+
+// addUnapproved reports an endpoint that awaits approval as the company's trouble, not as its customer's.
+func (r endpointReport) addUnapproved(h *customer.Health) {
+	r.subject.IsCustomer = false
+	r.survey.Add(condition.Condition{
+		Kind: condition.EndpointFailing, Subject: r.subject, Since: h.FailingSince, Count: h.Waiting, Code: h.Cause.Code,
+		Cause:   r.name + " is in your own network, but its URL is not approved" + waitingText(h.Waiting) + ".",
+		Advice:  "If you trust the URL, approve it: `" + r.command("endpoints update") + " --target URL --trust-target`.",
+		Command: r.command("endpoints get"),
+	})
 }

@@ -102,12 +102,13 @@ function readSettings(values, data) {
       uid: values.uid.trim() || null,
       metadata: readJSON(labels.metadata, values.metadata),
       ...(values.restricted && { restricted: true }),
+      ...(values.trustUrl && { trustUrl: true }),
     }),
   };
 }
 
 /** The fields that the sender's own programs depend on. */
-function senderFields({ id, uid, metadata }) {
+function senderFields({ id, uid, metadata, polling: isPolling }) {
   return [
     input(labels.uid, {
       name: "uid", value: uid, hint: "Optional. Your own ID for the endpoint, unique within the application.",
@@ -115,6 +116,9 @@ function senderFields({ id, uid, metadata }) {
     metadataField(metadata),
     !id && !isInbox && onlyIf(({ polling }) => !polling, checkbox("The URL comes from the customer", {
       name: "restricted", hint: "The endpoint is then restricted to public addresses, as in the portal.",
+    })),
+    !isInbox && !isPolling && onlyIf(({ polling, restricted }) => !polling && !restricted, checkbox("The URL is in your own network", {
+      name: "trustUrl", hint: "This approves it, so that it can reach the private addresses in --egress-allow.",
     })),
   ];
 }
@@ -162,7 +166,8 @@ export function newEndpointView() {
 /** @type {import("../shared/router.js").View} */
 export async function editEndpointView({ params: { id } }) {
   const endpoint = await app.get(path`/endpoint/${id}`);
-  const save = (settings) => app.patch(path`/endpoint/${id}`, changes(endpoint, settings));
+  const save = (settings) => app.patch(path`/endpoint/${id}`,
+    { ...changes(endpoint, settings), ...(settings.trustUrl && { url: settings.url }) });
   const cancelRoute = path`/endpoints/${id}/settings`;
   return formView({ title: "Edit endpoint", submit: "Save", cancelRoute, save }, endpoint);
 }
