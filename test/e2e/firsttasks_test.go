@@ -72,8 +72,15 @@ func TestFirstTasksNameTheirRemedies(t *testing.T) {
 		cmdtest.Eventually(t, "/"+name+` {"order":1}`, got.String)
 	}
 
-	run("inboxes create wrong --provider github --secret s3cret --forward-to "+closed, "--egress-allow 127.0.0.1/32,127.0.0.3/32")
-	run("endpoints create acme "+closed, "--egress-allow 127.0.0.1/32,127.0.0.3/32")
+	for line, remedy := range map[string]string{
+		"inboxes create wrong --provider github --secret s3cret --forward-to " + closed: "--egress-allow 127.0.0.1/32,127.0.0.3/32",
+		"endpoints create acme --trust-target " + closed:                                "--egress-allow 127.0.0.1/32,127.0.0.3/32",
+		"endpoints create acme " + own:                                                  "--trust-target",
+	} {
+		r := runProcess(t, env, strings.Fields(line)...)
+		must.Equal(t, line+" is refused with its remedy: "+r.Stderr, r.Status != 0 && strings.Contains(r.Stderr, remedy), true)
+	}
+	run("endpoints create acme --trust-target "+own, "approved")
 	var inbox struct{ URL string }
 	must.NoError(t, json.Unmarshal([]byte(run("inboxes create code --provider github --secret s3cret --json --forward-to "+own+"/github")), &inbox))
 	org.At(inbox.URL).Do("POST", "", `{"ref":"main"}`, svixuser.GitHubHeaders("s3cret", "1", `{"ref":"main"}`)...).Is(200)
