@@ -29,7 +29,7 @@ func (s *testServer) kindsFound(key, text, more string) string {
 func TestSearchShowsOnlyWhatTheCallerCanRead(t *testing.T) {
 	t.Parallel()
 	for _, console := range []ConsoleOptions{{}, {Disabled: true}} {
-		s := startServer(t, Options{Console: console}, nil)
+		s := startServer(t, Options{Console: console}, ownEndpoints(nil))
 		created := s.do("POST", "/v1/accounts", adminToken, `{"name":"tea","trusted":true}`).want(201)
 		key, account := created["api_key"].(string), "&account_id="+created["account_id"].(string)
 		reader := s.do("POST", "/v1/keys", key, `{"name":"tea","scope":"read"}`).want(201)

@@ -14,6 +14,7 @@ import (
 	"github.com/harepost/harepost/internal/provider"
 	"github.com/harepost/harepost/test/cmdtest"
 	"github.com/harepost/harepost/test/must"
+	"github.com/harepost/harepost/test/svixuser"
 )
 
 // inboxURL runs a command that prints an inbox, and returns its URL.
@@ -207,4 +208,21 @@ func TestMoveRefusesAnInboxAndWarnsOfConsumers(t *testing.T) {
 	w.run("endpoints create acme --polling --account-id live", exit.OK)
 	w.run("servers move builds"+flags, exit.Conflict, "it is an inbox")
 	w.run("servers move acme"+flags, exit.OK, "warning: the polling endpoint is copied without")
+}
+
+func TestImportAndMoveCopyAnEndpointOutOfReachAndNameIt(t *testing.T) {
+	w := openTwin(t)
+	const here = " --account-id live"
+	key := strings.Fields(w.run("keys create"+here, exit.OK))[1]
+	w.run("endpoints create acme http://127.0.0.1:9999/a --uid crm"+here, exit.OK)
+	line := "import svix --url " + os.Getenv("HAREPOST_URL") + " --token " + key + " --to-url " + w.url + " --to-api-key " + w.second.APIKey
+	w.run(line, exit.Failed, "no message will arrive", "--target URL --trust-target")
+	w.run("endpoints get acme crm"+here+w.there, exit.OK, "restricted")
+	w.run(line+" --trust-urls --overwrite", exit.OK)
+
+	w.run("apps create globex --uid globex"+here, exit.OK)
+	app := svixuser.APIAt(t, strings.TrimPrefix(os.Getenv("HAREPOST_URL"), "http://"), key).Child("/app", "globex")
+	app.NewEndpoint("http://127.0.0.1:9999/b", `"uid":"erp"`).Patch("", `{"restricted":true}`).Is(200)
+	w.run("servers move globex --to-url "+w.url+here, exit.OK, "warning: ", "no message will arrive")
+	w.run("endpoints get globex erp"+here+w.there, exit.OK, "restricted")
 }

@@ -167,14 +167,12 @@ func (im *importer) copyApp(ctx context.Context, app svixapi.App) error {
 
 // write stores and counts one object. A refusal of only this object is reported, and no error.
 func (im *importer) write(ctx context.Context, s Subject, path string, object any) (written bool, err error) {
-	var stored struct {
-		Unreachable string `json:"unreachable,omitempty"`
-	}
+	var stored map[string]any
 	if written, err = im.put(ctx, s, path, object, &stored); written {
 		im.count(s, Counts{Copied: 1})
 	}
-	if stored.Unreachable != "" {
-		im.nameUnreachable(s, stored.Unreachable)
+	if why, ok := stored["unreachable"].(string); ok {
+		im.nameUnreachable(s, why)
 	}
 	return written, err
 }

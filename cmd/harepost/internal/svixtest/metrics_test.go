@@ -17,6 +17,7 @@ func TestMetricsShowNamesOnlyToTheOperator(t *testing.T) {
 	app.NewEndpoint(down.URL)
 	app.Send("a").AwaitAttempts(1)
 	s.advance(2 * time.Minute)
+	s.restart() // which collects the series of destinations and endpoints immediately
 
 	newToken := func() svixuser.Response {
 		return org.Admin().Post("/v1/operator-tokens", `{"scope":"read","payloads":false}`).Is(201)
@@ -25,9 +26,8 @@ func TestMetricsShowNamesOnlyToTheOperator(t *testing.T) {
 	org.Admin().Delete("/v1/operator-tokens/" + revoked.Text("id"))
 	names := []string{"jane@example.com", "invoices", "127.0.0.1", "acc_", app.ID, "ORDERS"}
 	for _, token := range []string{svixuser.AdminToken, valid.Text("token")} {
-		page := org.As(token).Get("/metrics")
 		for _, name := range names {
-			page.Mentions(name)
+			svixuser.WaitFor(t, "the name "+name, func() bool { return strings.Contains(org.As(token).Get("/metrics").Body, name) })
 		}
 	}
 	for _, token := range []string{"", "mistyped", org.Token, revoked.Text("token")} {
