@@ -13,7 +13,7 @@ import (
 func TestFailedConnectNamesPrivateAddressesToTheCompanyOnly(t *testing.T) {
 	t.Parallel()
 	dns := harnesstest.NameServer(t)
-	s := startServer(t, "--admin-token", svixuser.AdminToken, "--dns-resolver", dns.Addr(), "--trusted-accounts", svixuser.Retries("1h"), "--egress-allow", "127.0.0.0/8")
+	s := startServer(t, "--admin-token", svixuser.AdminToken, "--dns-resolver", dns.Addr(), "--trusted-accounts", svixuser.Retries("1h"), "--egress-allow", "127.0.0.0/8", svixuser.OwnEndpoints)
 	org := svixuser.DefaultOrg(t, s.Address)
 	key := org.Admin().Post("/v1/accounts", `{"name":"a"}`).Is(201).Text("api_key")
 	for host, addrs := range map[string][]string{"one.example.com": {"127.0.9.1"}, "two.example.com": {"127.0.9.2", "127.0.9.3"}} {

@@ -153,7 +153,7 @@ func TestBenchStopsBeforeLoadWithRemoteServersCause(t *testing.T) {
 		t.Errorf("the server has %d deliveries, want only the test delivery: %v", len(page.Data), err)
 	}
 	check(r.bench("saas", "--receiver-listen", benchSecondHost), "has recorded `connection_", "!--egress-allow")
-	check(r.bench("saas", "--receiver-listen", "127.0.0.1"), "has recorded `address_blocked", "--egress-allow")
+	check(r.bench("saas", "--receiver-listen", "127.0.0.1"), "out of the server's reach", "--egress-allow")
 	check(r.bench("latency", "--receiver-listen", "127.0.0.1"), "--egress-allow 10.0.0.0/8,127.0.0.1/32", "this run saturates the server")
 	check(r.bench("latency", "--receiver-listen", "127.0.0.1", "--saturation=100", "--shares=50"), "!saturates")
 }

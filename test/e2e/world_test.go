@@ -19,6 +19,7 @@ import (
 	"github.com/harepost/harepost/bench/harness"
 	"github.com/harepost/harepost/test/cmdtest"
 	"github.com/harepost/harepost/test/harnesstest"
+	"github.com/harepost/harepost/test/svixuser"
 )
 
 const worldAdminToken = "admin-token-of-the-tests"
@@ -45,6 +46,9 @@ func startWorld(t testing.TB, flags ...string) *world {
 	}, flags...)
 	if !slices.Contains(flags, "--egress-allow") {
 		flags = append(flags, "--egress-allow", "127.0.0.0/8")
+	}
+	if !slices.Contains(flags, "--restrict-endpoints") {
+		flags = append(flags, svixuser.OwnEndpoints)
 	}
 	w.client, w.server = newAPIClient(t), startServer(t, flags...)
 	return w

@@ -2,9 +2,7 @@ package sources
 
 import (
 	"fmt"
-	"io"
 	"net"
-	"net/http"
 	"slices"
 	"strings"
 	"testing"
@@ -16,6 +14,7 @@ import (
 	"github.com/harepost/harepost/client"
 	"github.com/harepost/harepost/test/harnesstest"
 	"github.com/harepost/harepost/test/must"
+	"github.com/harepost/harepost/test/svixuser"
 )
 
 func paid(n any) string { return fmt.Sprintf(`{"eventType":"paid","payload":{"n":%v}}`, n) }
@@ -148,12 +147,7 @@ func TestOutboxNamesTheSQLThatMendsATableOrItsPolicies(t *testing.T) {
 	}
 	n.run("status", 1, "row-level security", "CREATE POLICY")
 	n.run("sources list", 0, "unknown")
-	response, err := http.Get(n.URL() + "/metrics")
-	must.NoError(t, err)
-	defer response.Body.Close()
-	if page, _ := io.ReadAll(response.Body); !strings.Contains(string(page), `harepost_source_pending{source="1"} NaN`) {
-		t.Errorf("the metrics are %s", page)
-	}
+	svixuser.APIAt(t, strings.TrimPrefix(n.URL(), "http://"), adminToken).Root().Get("/metrics").Mentions(`harepost_source_pending{source="tenant"} NaN`)
 	db.exec(mends)
 	n.awaitOnce(in, bodies...)
 	for _, c := range cases {

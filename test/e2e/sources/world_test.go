@@ -18,6 +18,7 @@ import (
 	"github.com/harepost/harepost/test/cmdtest"
 	"github.com/harepost/harepost/test/harnesstest"
 	"github.com/harepost/harepost/test/must"
+	"github.com/harepost/harepost/test/svixuser"
 )
 
 func TestMain(m *testing.M) { cmdtest.MainLong(m) }
@@ -94,7 +95,7 @@ func (in *inbox) counts() map[string]int {
 }
 
 // serverFlags let the account "shop" send to an inbox.
-var serverFlags = []string{"--trusted-accounts", "--egress-allow=127.0.0.1/32"}
+var serverFlags = []string{"--trusted-accounts", "--egress-allow=127.0.0.1/32", svixuser.OwnEndpoints}
 
 // A node is a server with the account "shop".
 type node struct {

@@ -66,7 +66,7 @@ func newCluster(ctx context.Context, o *Options, net network, dns string) (_ *cl
 	for _, n := range c.nodes {
 		n.Flags = []string{
 			"--admin-token", adminToken,
-			"--egress-allow", net.host() + "/32", "--allow-http-targets", "--dns-resolver", dns,
+			"--egress-allow", net.host() + "/32", "--restrict-endpoints=false", "--allow-http-targets", "--dns-resolver", dns,
 			"--max-in-flight", strconv.Itoa(maxAttemptsInFlight), "--destination-concurrency", strconv.Itoa(maxAttemptsInFlight / 2),
 			"--breaker-failures", "0", "--retention-finished", "5m", "--drain-timeout", "15s",
 		}

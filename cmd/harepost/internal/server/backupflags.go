@@ -75,7 +75,7 @@ func (c *Cmd) backupOptions() (o backups.Options, err error) {
 func (c *Cmd) checkNoBackups() error {
 	for _, flag := range slices.Sorted(maps.Keys(c.setIn)) {
 		turnsOff := flag == "backup-log-interval" && c.BackupLogInterval == 0
-		if strings.HasPrefix(flag, "backup-") && flag != "backup-to" && !turnsOff {
+		if strings.HasPrefix(flag, "backup-") && flag != "backup-to" && !turnsOff && !c.Dev {
 			return fmt.Errorf("--%s is set, but no backup is made without --backup-to: set that too, or remove --%[1]s", flag)
 		}
 	}

@@ -58,7 +58,7 @@ func TestBackupsAreNotPutIntoTheDataThroughALink(t *testing.T) {
 func TestSettingsOfBackupsWithoutATargetAreRefused(t *testing.T) {
 	for flags, want := range map[string]bool{
 		"--backup-keep-days=7": true, "--backup-schedule=@hourly": true, "--backup-log-interval=1s": true, "--backup-delete-versions": true,
-		"": false, "--backup-to=": false, "--backup-log-interval=0": false, "--backup-keep-days=30 --backup-to=elsewhere": false,
+		"": false, "--backup-to=": false, "--dev --backup-keep-days=7": false, "--backup-log-interval=0": false, "--backup-keep-days=30 --backup-to=elsewhere": false,
 	} {
 		_, err := mustParseServe(t, strings.Fields("--data-dir=data "+flags)...).Load(io.Discard)
 		must.Equal(t, "an error for "+flags, err != nil && strings.Contains(err.Error(), "no backup is made without --backup-to"), want)
