@@ -56,7 +56,7 @@ func deliver(t *testing.T, table, parameters string, insert func(url, target str
 	must.NoError(t, err)
 	_, err = api.CreateApp(ctx, client.App{Name: "Acme", UID: "acme"})
 	must.NoError(t, err)
-	_, err = api.CreateEndpoint(ctx, "acme", client.Endpoint{URL: receiver.URL()}, client.EndpointOptions{})
+	_, err = api.CreateEndpoint(ctx, "acme", client.Endpoint{URL: receiver.URL()}, client.EndpointOptions{TrustURL: true})
 	must.NoError(t, err)
 
 	insert(db.URL()+parameters, receiver.URL())

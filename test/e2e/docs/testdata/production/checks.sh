@@ -19,10 +19,9 @@ for file in $files; do call -f -o /dev/null "$site/console/${file#/console/}"; d
 # The customer adds an endpoint. So does the company's backend, with a URL that the customer has entered.
 key=$(harepost keys create --name backend | grep -o 'hp_live_[0-9A-Za-z]\{32\}')
 call -f $site/api/v1/app/acme/endpoint -H "X-Harepost-Token: ${link#*key=}" -d '{"url":"https://customer.example.com/acme"}'
-call -fi $site/api/v1/app/acme/endpoint -H "Authorization: Bearer $key" -d '{"url":"http://10.0.0.5:3000/internal/admin"}' | has 'no message will arrive'
+call $site/api/v1/app/acme/endpoint -H "Authorization: Bearer $key" -d '{"url":"http://10.0.0.5:3000/internal/admin"}' | has 'must have a public address'
 harepost messages send acme order.paid --data '{"order":1}'
 arrives 'customer.example.com /acme .*order'
-timeout 30 sh -c 'until harepost endpoints failing --all --json | grep "internal/admin"; do sleep 0.1; done'
 if grep internal/admin /var/log/nginx/requests; then exit 1; fi
 
 # Stripe's event reaches the handler, with a signature.
