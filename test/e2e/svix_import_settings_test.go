@@ -70,7 +70,7 @@ func TestSvixImportEnablesAnEndpointOnlyWithItsSettings(t *testing.T) {
 	r.prints("disabled|transformation, oauth", exitOK, "endpoints", "get", id)
 
 	r.run(exitOK, "endpoints", "update", id, "--description", "mine")
-	r.run(exitOK, "endpoints", "transformation", "set", id, "--variables", `{"MINE":"1"}`)
+	r.run(exitOK, "endpoints", "transformation", "set", id, "--code", "function handler(w) { return w }", "--variables", `{"MINE":"1"}`)
 	r.check(exitOK, "{1 0 0}", "--secrets", whole)
 	r.prints("enabled|transformation, oauth, mtls|mine|a=b", exitOK, "endpoints", "get", id)
 	r.omits("harepost-import", "endpoints", "get", id)

@@ -82,7 +82,8 @@ func TestMoveKeepsSettingsAndSwitchesAfterTheDrain(t *testing.T) {
 	refreshed.Put("/oauth", `{"tokenUrl":%q,"clientId":"c","grantType":"refreshToken","refreshToken":"hunter2-old"}`, tokenURL).Is(204)
 	old.org().Post("/auth/app/acme/expire-all", `{}`).Is(204)
 	customer := app.As(app.CustomerToken())
-	own := customer.NewEndpoint(plain.URL, `"eventTypes":["never"]`)
+	const customersURL = "https://customer.example/" // no test sends to it
+	own := customer.NewEndpoint(customersURL, `"eventTypes":["never"]`)
 	own.Put("/oauth", `{"tokenUrl":%q,"clientId":"c","clientSecret":"hunter2-client"}`, tokenURL).Is(204)
 	off := app.NewEndpoint(plain.URL, `"disabled":true`)
 	_, err = old.api.PauseDestination(t.Context(), "flow:"+own.ID)
@@ -110,7 +111,7 @@ func TestMoveKeepsSettingsAndSwitchesAfterTheDrain(t *testing.T) {
 	customer.Read("").Has(`{"movedTo":"another server"}`)
 	customer.Post("/endpoint/erp/send-test", `{"eventType":"paid"}`).Fails(400, "application_moved").Mentions("ask the sender")
 	customer.Patch("/endpoint/erp", `{"description":"lost"}`).Fails(400, "application_moved").Mentions("ask the sender")
-	customer.Post("/endpoint", `{"url":%q}`, plain.URL).Fails(400, "application_moved")
+	customer.Post("/endpoint", `{"url":%q}`, customersURL).Fails(400, "application_moved")
 	repaired := app.Patch("/endpoint/erp", `{"disabled":false}`).Is(200)
 	repaired.Require(strings.Contains(repaired.Header.Get("X-Harepost-Warning"), "has moved"), "want a warning")
 

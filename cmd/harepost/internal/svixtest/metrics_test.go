@@ -9,7 +9,7 @@ import (
 )
 
 func TestMetricsShowNamesOnlyToTheOperator(t *testing.T) {
-	s, _ := serve(t, "--trusted-accounts", "--allow-http-targets", "--metrics-customers", "--source=nats://127.0.0.1:1/ORDERS?account=shop")
+	s, _ := serve(t, "--trusted-accounts", "--allow-http-targets", "--metrics-customers", "--source=nats://127.0.0.1:1?account=shop&stream=ORDERS")
 	org, down := s.newAccount().Root(), svixuser.NewReceiver(t, 500)
 	org.Post("/v1/send", `{"target":%q,"flow_key":"jane@example.com","delay_ms":3600000}`, down.URL).Is(202)
 	org.Post("/v1/send", `{"target":%q,"queue":"invoices","delay_ms":3600000}`, down.URL).Is(202)
