@@ -3,9 +3,9 @@ package transport
 import "github.com/harepost/harepost/transport/internal/hostname"
 
 // URL returns the request's URL as its receiver sees it, in the request line and the header Host.
-func (req *Request) URL() string {
-	dest := destination{host: hostname.Normalize(req.Host), port: req.Port, tls: req.Scheme == "https"}
-	return string(appendURI(appendHost([]byte(req.Scheme+"://"), dest), req.URI))
+func (r *Request) URL() string {
+	dest := destination{host: hostname.Normalize(r.Host), port: r.Port, tls: r.Scheme == "https"}
+	return string(appendURI(appendHost([]byte(r.Scheme+"://"), dest), r.URI))
 }
 
 // appendURI appends a path and query to b. Bytes that RFC 3986 does not allow there, such
