@@ -42,6 +42,7 @@ function errorMessage(status, body) {
     ? body.detail.map(({ loc, msg }) => `${loc.at(-1)} ${msg}`).join("; ")
     : body?.detail;
   const text = [body?.error, detail].filter(Boolean).join(": ");
+  if (/^(entity )?not found$/i.test(text)) return "This does not exist. It may have been deleted.";
   return text ? text[0].toUpperCase() + text.slice(1) : `The server responded with ${status}.`;
 }
 
@@ -54,12 +55,30 @@ export function keepDigits(key, value, context) {
   return changed ? JSON.rawJSON(context.source) : value;
 }
 
+/**
+ * The Idempotency-Key of each POST that has not succeeded, by its URL and body. So the same
+ * request has the same key until it has succeeded, and any other request has a new one.
+ * @type {Map<string, string>}
+ */
+const openKeys = new Map();
+
+/** Makes every later POST a new request. */
+export const forgetIdempotencyKeys = () => openKeys.clear();
+
+/** @param {string} request */
+function idempotencyKey(request) {
+  // Only HTTPS and localhost have crypto.randomUUID.
+  if (!openKeys.has(request)) openKeys.set(request, crypto.getRandomValues(new Uint32Array(4)).join("-"));
+  return openKeys.get(request);
+}
+
 const maxRetries = 2;
 const maxRetryAfterMs = 5000;
 
 /**
  * Returns a client whose methods resolve to the response's JSON, or throw an APIError. It repeats
- * a read that gets a 429 with a short Retry-After. A body that is a string is sent as it is.
+ * a read that gets a 429 with a short Retry-After. A body that is a string is sent as it is. A POST
+ * has an Idempotency-Key, so the user can repeat it after a lost response.
  * @param {object} options
  * @param {string} options.base The prefix of every path, after root.
  * @param {Record<string, string>} options.headers
@@ -73,13 +92,19 @@ export function createClient(options) {
   const { base, headers, fallbackHeaders, query, onUnauthorized, reviver } = options;
   async function request(method, route, params, body) {
     const url = location.origin + root + base + route + queryString({ ...query?.(), ...params });
+    const json = typeof body === "string" ? body : body && JSON.stringify(body);
+    const identity = `${method} ${url} ${json}`;
+    const common = {
+      ...(body && { "Content-Type": "application/json" }),
+      ...(method === "POST" && { "Idempotency-Key": idempotencyKey(identity) }),
+    };
     // The browser adds its cookies and Basic credentials, which a proxy may need. It would forget
     // the latter after a 401, so the server is asked for a 403 instead.
     const send = (own) => fetch(url, {
       method,
       cache: "no-store",
-      headers: { ...own, "X-Harepost-Avoid-401": "1", ...(body && { "Content-Type": "application/json" }) },
-      body: typeof body === "string" ? body : body && JSON.stringify(body),
+      headers: { ...own, "X-Harepost-Avoid-401": "1", ...common },
+      body: json,
       signal: method === "GET" ? AbortSignal.timeout(30_000) : undefined,
     });
     let response, text;
@@ -92,6 +117,7 @@ export function createClient(options) {
     } catch {
       throw new APIError(0, "The server cannot be reached.");
     }
+    if (response.ok) openKeys.delete(identity);
     const isJSON = text && response.headers.get("Content-Type")?.includes("json");
     const result = isJSON ? JSON.parse(text, reviver) : null;
     const warning = response.headers.get("X-Harepost-Warning");

@@ -1,7 +1,9 @@
 // Shows the view that belongs to the URL, and follows links without loading the page again.
 
+import { forgetIdempotencyKeys } from "./api.js";
 import { plainText } from "./direction.js";
 import { fill, h } from "./dom.js";
+import { discardEdits, hasUnsavedEdits } from "./edits.js";
 import { button, empty, notice, pageHeader } from "./widgets.js";
 
 /**
@@ -66,8 +68,9 @@ export function stopRouter() {
   removeEventListener("click", followLink);
 }
 
-/** Goes to a URL of this page. */
-export function navigate(url, { replace = false } = {}) {
+/** Goes to a URL of this page, unless the user chooses to keep unsaved edits. */
+export async function navigate(url, { replace = false } = {}) {
+  if (hasUnsavedEdits() && !(await discardEdits())) return;
   const { href } = new URL(url, currentURL());
   setURL(href, { replace: replace || href === currentURL().href });
   return reload();
@@ -85,6 +88,7 @@ export async function reload() {
 
 async function load(signal) {
   visited = withoutFragment(currentURL());
+  forgetIdempotencyKeys(); // here the user sees what has happened, and may want the same again
   await config.onNavigate?.();
   const { pathname, searchParams } = currentURL();
   const path = pathname.slice(config.base.length).replace(/\/$/, "") || "/";
@@ -131,12 +135,14 @@ function show(content) {
   shownPath = currentURL().pathname;
 }
 
-function followHistory() {
+async function followHistory() {
   // A change behind "#" also comes here, with an entry that has no state. It keeps the view.
   if (isFramed && !history.state) setURL(visited, { replace: true });
   if (withoutFragment(currentURL()) === visited) return;
   document.querySelector("dialog[open]")?.close();
-  reload();
+  if (!hasUnsavedEdits()) return reload();
+  setURL(visited); // a step in the history cannot be prevented, only undone
+  if (await discardEdits()) history.back();
 }
 
 function followLink(event) {

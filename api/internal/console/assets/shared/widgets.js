@@ -113,6 +113,16 @@ export function button(label, action, attributes = {}) {
   return h("button", { type: "button", onclick, ...attributes }, label);
 }
 
+// One gesture is one action. By the second click of a double click, or the repeat of a held Enter,
+// the action may be over, and its opposite or a dialog's button may be in the same place.
+function ignoreRepeat(event) {
+  const repeats = event.type === "click" ? event.detail > 1 : event.repeat && event.key === "Enter";
+  if (!repeats || !event.target.closest(event.type === "click" ? "button" : "button, input")) return;
+  event.preventDefault();
+  event.stopImmediatePropagation();
+}
+for (const type of ["click", "keydown"]) addEventListener(type, ignoreRepeat, { capture: true });
+
 const toasts = document.body.appendChild(h("div", { class: "toasts", role: "status" }));
 
 /** Reports the result of an action. An error or a warning stays until it is dismissed or replaced. */

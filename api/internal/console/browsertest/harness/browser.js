@@ -58,6 +58,7 @@ async function watchFaults(context, origins) {
   const faults = [];
   context.on("weberror", (event) => faults.push(`page error: ${event.error().stack}`));
   context.on("dialog", (dialog) => {
+    if (dialog.type() === "beforeunload") return dialog.accept(); // a form has unsaved edits
     faults.push(`native dialog: ${dialog.message()}`);
     return dialog.dismiss();
   });

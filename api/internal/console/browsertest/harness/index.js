@@ -8,7 +8,7 @@
 
 export { openPage, tabTo } from "./browser.js";
 export { makeCertificate } from "./certificate.js";
-export { faultAt } from "./form.js";
+export { faultAt, loseResponse, slowDoubleClick } from "./form.js";
 export { startReceiver, startSite } from "./receiver.js";
 export { startServer, withDefaults } from "./server.js";
 export { steps } from "./steps.js";

@@ -1,0 +1,55 @@
+// Protects edits: the user's own from leaving the page, and those of others from being overwritten.
+
+import { formDialog } from "./dialog.js";
+import { h } from "./dom.js";
+
+/** @type {{element: HTMLFormElement, initial: string} | undefined} */
+let guarded;
+
+/** @param {HTMLFormElement} element */
+const contentOf = (element) => JSON.stringify([...new FormData(element)]);
+
+/**
+ * Makes the page ask before it leaves a form whose values have changed. The form's own submission
+ * may leave without a question.
+ * @param {HTMLElement} form It has its initial values, and leaves the view when it has saved.
+ */
+export function guardEdits(form) {
+  const element = /** @type {HTMLFormElement} */ (form);
+  guarded = { element, initial: contentOf(element) };
+  return element;
+}
+
+/** Reports whether leaving the view would lose an edit. */
+export function hasUnsavedEdits() {
+  if (!guarded?.element.isConnected || guarded.element.ariaBusy) return false;
+  return contentOf(guarded.element) !== guarded.initial;
+}
+
+/** Asks whether to give up the unsaved edits, and resolves to true if so. */
+export function discardEdits() {
+  function onSubmit() {
+    guarded = undefined;
+  }
+  return formDialog({ title: "Discard your changes?", submit: "Discard", dismiss: "Keep editing", danger: true, onSubmit },
+    h("p", {}, "The changes on this page are not saved."));
+}
+
+addEventListener("beforeunload", (event) => hasUnsavedEdits() && event.preventDefault());
+
+/**
+ * Returns the check that a form runs before it replaces an object as a whole. The check throws once
+ * for each change that was saved meanwhile, so a second submission replaces it knowingly.
+ * @param {unknown} loaded The object as the form has shown it.
+ * @param {() => Promise<unknown>} read Reads it again. Leave out what changes by itself, such as counts.
+ */
+export function conflictCheck(loaded, read) {
+  let known = JSON.stringify(loaded);
+  return async () => {
+    const current = JSON.stringify(await read());
+    if (current === known) return;
+    known = current;
+    throw new Error("Nothing was saved, because this has been changed since you opened it. " +
+      "Load the page again to see that change, or save again to replace it.");
+  };
+}
