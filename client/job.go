@@ -24,9 +24,12 @@ type Bulk struct {
 	// can without delaying sends.
 	RatePerSecond int
 
-	// DryRun only counts the matches. The returned Job has only Matched and DryRun set, and for a
+	// DryRun only counts the matches. The returned Job has only Matched, AsOf and DryRun set, and for a
 	// change Skipped, SkipReason and Warnings.
 	DryRun bool
+
+	// AsOf, the field of a dry run's result, limits the job to the deliveries that the dry run has counted.
+	AsOf time.Time
 }
 
 // A Job is a bulk operation. It runs in small steps and resumes after a server restart.
@@ -46,6 +49,7 @@ type Job struct {
 	Resend *JobResend `json:"resend,omitempty"`  // only for the kind resend
 	AppID  string     `json:"app_id,omitempty"`  // only for the kind expunge
 	DryRun bool       `json:"dry_run,omitempty"` // no job was started, see Bulk.DryRun
+	AsOf   time.Time  `json:"as_of,omitzero"`    // of a dry run, for Bulk.AsOf
 
 	DeletesQueue bool `json:"deletes_queue,omitempty"` // a cancellation that then deletes the queue of its filter
 
@@ -53,7 +57,7 @@ type Job struct {
 	Change     json.RawMessage `json:"change,omitempty"`      // without the values of headers
 	SkipReason string          `json:"skip_reason,omitempty"` // in a dry run: why one of Skipped would be skipped
 	Warnings   []string        `json:"warnings,omitempty"`
-	Attempts   *JobAttempts    `json:"attempts,omitempty"` // only with KeepRetries, and until a restart or a failover
+	Attempts   *JobAttempts    `json:"attempts,omitempty"` // for replays and with KeepRetries, until a restart or a failover
 }
 
 // JobAttempts counts the results of the attempts that a job has asked for, for its first 1,000 deliveries.
@@ -100,7 +104,8 @@ func (c *Client) startBulk(ctx context.Context, path string, b Bulk, change *Cha
 		Filter        map[string]string `json:"filter"` // required; {} matches everything
 		RatePerSecond int               `json:"rate_per_second,omitempty"`
 		Change        *Change           `json:"change,omitempty"`
-	}{b.DryRun, b.Filter.fields(), b.RatePerSecond, change}
+		AsOf          time.Time         `json:"as_of,omitzero"`
+	}{b.DryRun, b.Filter.fields(), b.RatePerSecond, change, b.AsOf}
 	return c.startJob(ctx, http.MethodPost, path, in)
 }
 
@@ -134,6 +139,9 @@ func (b Bulk) query() string {
 	}
 	if b.DryRun {
 		q.Set("dry_run", "true")
+	}
+	if !b.AsOf.IsZero() {
+		q.Set("as_of", b.AsOf.UTC().Format(time.RFC3339Nano))
 	}
 	if b.RatePerSecond > 0 {
 		q.Set("rate_per_second", strconv.Itoa(b.RatePerSecond))

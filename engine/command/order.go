@@ -4,6 +4,7 @@ import (
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/internal/stored/codec"
+	"github.com/harepost/harepost/engine/internal/stored/protocol"
 	"github.com/harepost/harepost/engine/internal/stored/wire"
 )
 
@@ -14,6 +15,7 @@ type ReleaseOrder struct {
 	Number  uint64 // the dead letter's number, see delivery.Row
 	Hash    delivery.OrderHash
 	At      int64 // Unix milliseconds
+	Skip    bool  // a person gives up the dead letter of a message, which its history then shows
 }
 
 func releaseOrderFields(c *codec.Coder, v *ReleaseOrder) {
@@ -21,6 +23,9 @@ func releaseOrderFields(c *codec.Coder, v *ReleaseOrder) {
 	c.Uint64(&v.Number)
 	c.Fixed(v.Hash[:])
 	c.Int64(&v.At)
+	if c.Optional(1, protocol.Release0_11, "skip", v.Skip) {
+		c.Bool(&v.Skip)
+	}
 }
 
 // AppendReleaseOrder appends the command.

@@ -31,6 +31,7 @@ type Delivery struct {
 	UpdatedAt      time.Time
 	NotBefore      time.Time // earliest time of the first attempt
 	NextAttemptAt  time.Time // zero when final
+	ReplayDue      time.Time // when the first attempt of its last replay was due; zero without a replay
 	ExpiresAt      time.Time // zero: never
 	MaxAttempts    int
 	Timeout        time.Duration // of an attempt
@@ -95,6 +96,9 @@ func View(status Status, w *Row) (Delivery, error) {
 	d.Callback, d.FailureCallback = rec.Callback, rec.FailureCallback
 	if rec.ExpiresAt != 0 {
 		d.ExpiresAt = time.UnixMilli(rec.ExpiresAt).UTC()
+	}
+	if w.Replayed {
+		d.ReplayDue = time.UnixMilli(w.ReplayDue).UTC()
 	}
 	for i := range attempts {
 		at := &attempts[i]
@@ -187,6 +191,9 @@ type Filter struct {
 
 	Queue, ScheduleID, CallbackOf string // see Params
 	KeyID                         uint64 // see Params
+
+	// AsOf selects only the deliveries that also passed the filter just before that time.
+	AsOf time.Time
 }
 
 // NoResponse is the Filter.ResponseStatus of deliveries whose last attempt got no response.
@@ -200,6 +207,32 @@ func (f *Filter) Wants(s Status) bool {
 
 // Match reports whether d passes the filter.
 func (f *Filter) Match(d *Delivery) bool {
+	return f.matchNow(d) && (f.AsOf.IsZero() || f.matchedEarlier(d))
+}
+
+// matchedEarlier reports whether d passed the filter just before AsOf. No row keeps its former states,
+// so the state is derived from the attempts. A delivery that was finished then and has changed since
+// does not pass.
+func (f *Filter) matchedEarlier(d *Delivery) bool {
+	if d.UpdatedAt.Before(f.AsOf) {
+		return true
+	}
+	if !d.CreatedAt.Before(f.AsOf) || !d.ReplayDue.Before(f.AsOf) {
+		return false
+	}
+	was := *d
+	was.Status, was.LastStatus, was.UpdatedAt, was.Attempts = Queued, 0, d.CreatedAt, nil
+	for i, a := range d.Attempts {
+		if a.CreatedAt.Before(f.AsOf) {
+			was.Status, was.LastStatus, was.UpdatedAt, was.Attempts = Retrying, a.HTTPStatus, a.CreatedAt, d.Attempts[:i+1]
+		}
+	}
+	n := len(was.Attempts)
+	wasFinished := n > 0 && was.Attempts[n-1].NextAttemptAt.IsZero() && d.ReplayDue.Before(was.UpdatedAt)
+	return !wasFinished && f.matchNow(&was)
+}
+
+func (f *Filter) matchNow(d *Delivery) bool {
 	switch {
 	case !f.Wants(d.Status),
 		!strings.HasPrefix(d.Target, f.TargetPrefix),

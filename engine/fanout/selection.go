@@ -12,6 +12,9 @@ type Selection struct {
 	App, Endpoint ID
 	Since, Until  time.Time // both included, to the millisecond
 
+	// AsOf, unless it is zero, leaves out the messages that were not selected just before that time.
+	AsOf time.Time
+
 	ByCustomer bool // the application's customer pays for the attempts; Tasks.Start sets it
 
 	// Only Attempted has further filters. A zero field selects all.
@@ -38,13 +41,18 @@ const (
 
 	// Stored selects all messages of the application, to expunge them. It has no endpoint or Since.
 	Stored SelectionKind = 4
+
+	// Missed selects the messages of the period that were meant for the endpoint, have never arrived
+	// and do not wait: it was disabled, or their attempts have failed. It leaves out those that a person,
+	// a script or the receiver has given up.
+	Missed SelectionKind = 5
 )
 
 // String returns the API's name for a task with this kind of selection.
 func (k SelectionKind) String() string {
 	return [...]string{
 		Failed: "endpoint.recover", Missing: "endpoint.replay", Attempted: "endpoint.bulk-replay",
-		Stored: "application.purge_content",
+		Stored: "application.purge_content", Missed: "endpoint.replay",
 	}[k]
 }
 

@@ -145,22 +145,26 @@ func changeField(c *codec.Coder, j *Job) {
 const (
 	byCustomerFlag = 1 << 7
 	hasTagFlag     = 1 << 6
+	hasAsOfFlag    = 1 << 5 // since protocol.Release0_11
 )
 
 // selectionFields decodes a selection that does not alias the input.
 func selectionFields(c *codec.Coder, s *fanout.Selection) {
-	kind, hasTag := s.Kind, s.Tag != ""
+	kind := s.Kind
 	if s.ByCustomer {
 		kind |= byCustomerFlag
 	}
-	if hasTag {
+	if s.Tag != "" {
 		kind |= hasTagFlag
+	}
+	if !s.AsOf.IsZero() {
+		kind |= hasAsOfFlag
 	}
 	codec.Byte(c, &kind)
 	if c.Decoding() {
-		s.Kind, s.ByCustomer, hasTag = kind&^(byCustomerFlag|hasTagFlag), kind&byCustomerFlag != 0, kind&hasTagFlag != 0
+		s.Kind, s.ByCustomer = kind&^(byCustomerFlag|hasTagFlag|hasAsOfFlag), kind&byCustomerFlag != 0
 	}
-	c.Check(s.Kind >= fanout.Failed && s.Kind <= fanout.Stored)
+	c.Check(s.Kind >= fanout.Failed && s.Kind <= fanout.Missed)
 	c.Fixed(s.App[:])
 	c.Fixed(s.Endpoint[:])
 	exactTime(c, &s.Since)
@@ -169,11 +173,14 @@ func selectionFields(c *codec.Coder, s *fanout.Selection) {
 		c.CopiedString(&s.EventTypes[i])
 	}
 	c.CopiedString(&s.Channel)
-	if hasTag {
+	if kind&hasTagFlag != 0 {
 		c.CopiedString(&s.Tag)
 	}
 	optionalCount(c, &s.Status, math.MaxUint8)
 	optionalCount(c, &s.StatusClass, 900)
+	if kind&hasAsOfFlag != 0 {
+		exactTime(c, &s.AsOf)
+	}
 }
 
 func optionalCount[T ~int | ~uint8](c *codec.Coder, v **T, limit int) {

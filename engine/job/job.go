@@ -121,7 +121,7 @@ type Job struct {
 	// Change is set for that kind, without the values of its headers. It is shared and read-only.
 	Change *amend.Change
 
-	// Attempts is set for a change that keeps the retries, on the leader that has made it. It is not stored.
+	// Attempts is set for a job that asks for attempts, on the leader that has made it. It is not stored.
 	Attempts *Attempts
 
 	// Only a job of messages has these.

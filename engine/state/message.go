@@ -236,8 +236,13 @@ func (mw *messageWriter) noteCanceled(b *writeBatch, w *delivery.Row, from origi
 	if !d.Mirrored || d.Arrived || reason == "" {
 		return mw.applier.history.End(b.Batch, d)
 	}
+	return mw.noteEnded(b, d, reason, w.UpdatedAt)
+}
+
+// noteEnded adds the reason why a request has given up a delivery to the history. d is the last result of describe.
+func (mw *messageWriter) noteEnded(b *writeBatch, d *history.Delivery, reason string, at int64) error {
 	d.Irregular = true
-	ended := delivery.Attempt{Outcome: delivery.OutcomeRejected, Error: reason, CreatedAt: time.UnixMilli(w.UpdatedAt)}
+	ended := delivery.Attempt{Outcome: delivery.OutcomeRejected, Error: reason, CreatedAt: time.UnixMilli(at)}
 	return mw.applier.history.PutAttempt(b.Batch, d, mw.record.Target.URL, &ended, false)
 }
 

@@ -84,6 +84,9 @@ func (k *bulkRequest) read(in *fields.Body) error {
 	}
 	k.readFilter(in)
 	checkDryRunFields(in)
+	if asOf := refuseNull(in.Field("as_of"), "the as_of of a dry run"); asOf.Given() {
+		in.Check(k.setAsOf(asOf.Text()))
+	}
 	k.rate = in.Field("rate_per_second").Int(1, MaxRatePerSecond)
 	_, err := in.Finish()
 	if err == nil && !in.Has("filter") {
@@ -122,6 +125,11 @@ func refuseNull(f fields.Field, allowed string) fields.Field {
 		f.WrongType(allowed)
 	}
 	return f
+}
+
+func (k *bulkRequest) setAsOf(text string) (err error) {
+	k.filter.AsOf, err = jsondec.ParseTime("as_of", text)
+	return err
 }
 
 func (k *bulkRequest) setRate(n int64) error {
@@ -176,6 +184,8 @@ func (k *bulkRequest) setParameter(name, value string) (err error) {
 		if value != "no" && value != "off" {
 			_, err = parseBool(name, value)
 		}
+	case name == "as_of":
+		err = k.setAsOf(value)
 	case name == "rate_per_second":
 		n, err := strconv.ParseInt(value, 10, 64)
 		if err != nil {

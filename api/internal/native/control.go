@@ -89,6 +89,16 @@ func (h *Handlers) PurgeDeadLetters(c *web.Call) error {
 type dryRunJSON struct {
 	DryRun  bool  `json:"dry_run" schema:"const: true"` // Nothing was changed.
 	Matched int64 `json:"matched" schema:"minimum: 0"`  // The number of deliveries that currently match the filter
+	// Pass it to the real request, which then affects only the deliveries that were counted.
+	AsOf time.Time `json:"as_of,omitzero" schema:"examples: ['2026-06-10T14:22:10.001Z']"`
+}
+
+// beginDryRun fixes the time that a dry run counts by, unless the request has one.
+func (h *Handlers) beginDryRun(c *web.Call, f *filter) {
+	c.Reads = true
+	if f.AsOf.IsZero() {
+		f.AsOf = h.Engine.Jobs().AsOf(f.Since)
+	}
 }
 
 // startJob starts a job and responds with 202. For a dry run, it responds with 200 and a count.
@@ -99,12 +109,12 @@ func (h *Handlers) startJob(c *web.Call, k *bulkRequest) error {
 	warnings := &jsondec.Warnings{Limit: h.MaxWarnings}
 	k.filter.warnIfEmpty(warnings)
 	if c.AsksDryRun() {
-		c.Reads = true
+		h.beginDryRun(c, &k.filter)
 		n, err := h.Engine.Jobs().CountMatching(h.Context, c.Account, k.kind, k.filter.Filter)
 		if err != nil {
 			return err
 		}
-		return jsonenc.RespondLine(c.HTTP, fasthttp.StatusOK, dryRunJSON{true, n}, warnings)
+		return jsonenc.RespondLine(c.HTTP, fasthttp.StatusOK, dryRunJSON{true, n, k.filter.AsOf}, warnings)
 	}
 	j, err := h.Engine.Jobs().Start(c.Context, c.Account, k.kind, k.filter.Filter, k.rate)
 	if err != nil {

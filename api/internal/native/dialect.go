@@ -28,6 +28,9 @@ const (
 func (h *Handlers) Dialect(more ...web.Route) *web.Dialect {
 	routes := append(h.routes(), more...)
 	for i := range routes {
+		if slices.Contains(routes[i].Doc.Params, repeatKey) {
+			routes[i].Handle = h.handleOnce(routes[i].Handle)
+		}
 		if routes[i].Access == Account {
 			routes[i].Handle = h.hideAccountParameter(routes[i].Handle)
 		}

@@ -25,4 +25,6 @@ type Handlers struct {
 	OpenSignup      bool // anyone may create an account
 	TrustedAccounts bool // new accounts are trusted by default
 	Console         bool // sessions work, and the admin token may act for any account
+
+	replays web.Replayer
 }

@@ -120,10 +120,10 @@ type jobJSON struct {
 	UpdatedAt time.Time `json:"updated_at"`
 }
 
-// jobAttemptsJSON has the results of a change with keep_retries.
+// jobAttemptsJSON has the results of a job that asks for attempts.
 type jobAttemptsJSON struct {
 	Delivered int `json:"delivered" schema:"minimum: 0, maximum: 1000"` // Deliveries that have arrived
-	Failed    int `json:"failed" schema:"minimum: 0, maximum: 1000"`    // Deliveries whose attempt has failed, or that have ended otherwise
+	Failed    int `json:"failed" schema:"minimum: 0, maximum: 1000"`    // Deliveries whose attempt has failed, and that have not arrived since
 	Waiting   int `json:"waiting" schema:"minimum: 0, maximum: 1000"`   // Deliveries whose attempt has not ended yet
 }
 
@@ -150,12 +150,13 @@ func showJob(j *engine.Job) jobJSON {
 		ID: j.ID.String(), Kind: j.Kind.String(), Status: j.Status.String(),
 		Matched: jsonenc.CountOrNull(j.Matched), Done: j.Done, Skipped: j.Skipped, Rate: jsonenc.OrNull(j.RatePerSecond),
 		Filter: showFilter(&j.Filter), DeletesQueue: j.DeletesQueue(), CreatedAt: j.CreatedAt, UpdatedAt: j.UpdatedAt,
+		Attempts: (*jobAttemptsJSON)(j.Attempts),
 	}
 	if isReplay(j) {
 		v.ReplayID = v.ID
 	}
 	if j.Change != nil {
-		v.Change, v.Attempts = showChange(j.Change), (*jobAttemptsJSON)(j.Attempts)
+		v.Change = showChange(j.Change)
 	}
 	if v.Matched != nil {
 		v.Remaining = jsonenc.CountOrNull(j.Remaining())

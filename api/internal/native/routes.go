@@ -73,12 +73,14 @@ func (h *Handlers) deliveryRoutes() []web.Route {
 		}},
 		{Method: "POST", Path: "/v1/deliveries/{id}/run", Access: Account, Scope: web.Support, Handle: h.runDelivery, Doc: web.Doc{
 			ID: "runDelivery", Tag: "Dead letters and control", Summary: "Attempt a pending delivery now",
+			Params: []string{repeatKey},
 			Description: "Makes the next attempt due, and ends its destination's wait for a probe or a Retry-After. A pause, a rate, a queue or an ordering " +
 				"key can still delay it. An attempt in flight counts as this one. No request body is required.",
 			OptionalIn: "Run", Out: web.Out(202, "Delivery", "The delivery is due."), Responses: []string{"Unchangeable"},
 		}},
 		{Method: "POST", Path: "/v1/deliveries/change", Access: Account, Scope: web.Support, Handle: h.changeDeliveries, Flags: web.DryRun, Doc: web.Doc{
 			ID: "changeDeliveries", Tag: "Dead letters and control", Summary: "Change pending deliveries by filter",
+			Params: []string{repeatKey},
 			Description: "Starts a job that changes every queued or retrying delivery that matches the filter, and with replay also the dead letters. It " +
 				"skips the deliveries that the change does not fit. The scopes are the same as for one delivery.",
 			In:        "BulkChange",
@@ -87,6 +89,7 @@ func (h *Handlers) deliveryRoutes() []web.Route {
 		}},
 		{Method: "POST", Path: "/v1/deliveries/cancel", Access: Account, Scope: web.Full, Handle: h.CancelDeliveries, Flags: web.DryRun, Doc: web.Doc{
 			ID: "cancelDeliveries", Tag: "Dead letters and control", Summary: "Cancel pending deliveries by filter",
+			Params:      []string{repeatKey},
 			Description: "Starts a job that cancels every queued or retrying delivery that matches the filter.",
 			In:          "Bulk",
 			Out:         web.Out(200, "DryRun", "With dry_run: the number of matching deliveries.").Or(202, "Job", "The job has started. It resumes after a restart."),
@@ -100,6 +103,7 @@ func (h *Handlers) deliveryRoutes() []web.Route {
 		}},
 		{Method: "POST", Path: "/v1/deliveries/{id}/replay", Access: Account, Scope: web.Support, Handle: h.ReplayDelivery, Doc: web.Doc{
 			ID: "replayDelivery", Tag: "Dead letters and control", Summary: "Replay a finished delivery",
+			Params:      []string{repeatKey},
 			Description: "Works for any final status, as long as the payload is still retained. No request body is required.",
 			OptionalIn:  "Nothing",
 			Out:         web.Out(202, "Delivery", "The delivery is retrying, with a fresh attempt budget. Attempt numbers continue from the last attempt."),
@@ -119,12 +123,13 @@ func (h *Handlers) deadLetterRoutes() []web.Route {
 			ID: "purgeDeadLetters", Tag: "Dead letters and control", Summary: "Remove dead letters by filter",
 			Description: "Requires either a filter or `all=true`. To prevent accidental purges, an unknown, empty or repeated parameter returns 400, and so " +
 				"does a request body.",
-			Params:    withFilters("DeadStatus", "PurgeAll", "PurgeDryRun", "PurgeRate"),
+			Params:    withFilters("DeadStatus", "PurgeAll", "PurgeDryRun", "PurgeAsOf", "PurgeRate"),
 			Out:       web.Out(200, "DryRun", "With dry_run: the number of matching deliveries.").Or(202, "Job", "The job has started. It resumes after a restart."),
 			Responses: []string{"TooManyJobs"},
 		}},
 		{Method: "POST", Path: "/v1/dead-letters/replay", Access: Account, Scope: web.Support, Handle: h.ReplayDeadLetters, Flags: web.DryRun, Doc: web.Doc{
 			ID: "replayDeadLetters", Tag: "Dead letters and control", Summary: "Replay dead letters by filter",
+			Params:      []string{repeatKey},
 			Description: "Starts a job that requeues every matching dead letter, as POST /v1/deliveries/{id}/replay does for a single delivery.",
 			In:          "Bulk",
 			Out:         web.Out(200, "DryRun", "With dry_run: the number of matching deliveries.").Or(202, "Job", "The job has started. It resumes after a restart."),
@@ -224,6 +229,7 @@ func (h *Handlers) scheduleRoutes() []web.Route {
 		}},
 		{Method: "POST", Path: schedulePath + "/run", Access: Account, Scope: web.Support, Handle: h.runSchedule, Doc: web.Doc{
 			ID: "runSchedule", Tag: "Schedules", Summary: "Run a schedule now",
+			Params: []string{repeatKey},
 			Description: "Makes a run besides the planned ones, also if the schedule is paused or its last run is pending. It needs the scope full, unless " +
 				"the schedule has missed a run since its last one on request.",
 			OptionalIn: "Nothing", Out: web.Out(202, "Receipt", "The run's delivery is durable."),
@@ -354,6 +360,7 @@ func (h *Handlers) keyAndSecretRoutes() []web.Route {
 		}},
 		{Method: "POST", Path: "/v1/keys", Access: Account, Scope: web.Full, Handle: h.CreateKey, Doc: web.Doc{
 			ID: "createKey", Tag: "Keys and secrets", Summary: "Create an API key",
+			Params: []string{repeatKey},
 			Description: "The key appears only in this response. No request body is required. It inherits the expiry and the limit on payload access of the key " +
 				"that creates it, and cannot exceed them.",
 			OptionalIn: "KeyRequest", Out: web.Out(201, "NewKey", "The key, which is shown only once"), NoStore: true,
@@ -377,6 +384,7 @@ func (h *Handlers) keyAndSecretRoutes() []web.Route {
 		}},
 		{Method: "POST", Path: "/v1/signing-secret/rotate", Access: Account, Scope: web.Full, Handle: h.RotateSigningSecret, Doc: web.Doc{
 			ID: "rotateSigningSecret", Tag: "Keys and secrets", Summary: "Rotate the signing secret",
+			Params:      []string{repeatKey},
 			Description: "An account has at most 4 live secrets. A rotation that would exceed this returns 400.",
 			OptionalIn:  "SecretRotate", Out: web.Out(200, "Rotation", "The new secret"), NoStore: true,
 		}},
@@ -477,6 +485,7 @@ func (h *Handlers) accountRoutes() []web.Route {
 		}},
 		{Method: "POST", Path: "/v1/accounts", Access: Signup, Scope: web.Full, Handle: h.CreateAccount, Doc: web.Doc{
 			ID: "createAccount", Tag: "Accounts", Summary: "Create an account",
+			Params:      []string{repeatKey},
 			Description: "Requires the admin token, unless the server was started with open sign-up. The API key appears only in this response.",
 			In:          "AccountName", Out: web.Out(201, "NewAccount", "The account and its API key, which is shown only once"), NoStore: true,
 			Responses: []string{"SignupClosed"},
@@ -534,6 +543,7 @@ func (h *Handlers) operatorTokenRoutes() []web.Route {
 		}},
 		{Method: "POST", Path: "/v1/operator-tokens", Access: Admin, Scope: web.Full, Handle: h.CreateOperatorToken, Doc: web.Doc{
 			ID: "createOperatorToken", Tag: "Operators", Summary: "Create an operator token",
+			Params: []string{repeatKey},
 			Description: "It replaces the admin token on the routes of its scope, and appears only in this response. A change of the admin token revokes " +
 				"it. The first one creates the operator's account.",
 			In: "OperatorTokenRequest", Out: web.Out(201, "NewOperatorToken", "The token, which is shown only once"), NoStore: true,

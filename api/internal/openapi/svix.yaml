@@ -980,7 +980,15 @@ components:
       properties:
         since: {type: string, format: date-time, description: Its start}
         until: {$ref: GivenTime, description: 'Its end: the time of the request by default, and at the latest'}
-      examples: [{since: '2026-01-31T12:00:00Z', until: '2026-02-01T12:00:00Z'}]
+        asOf: {$ref: GivenTime, description: The asOf of a dry run. Messages that it has not counted are not sent.}
+      examples: [{since: '2026-01-31T12:00:00Z', until: '2026-02-01T12:00:00Z', asOf: '2026-02-01T12:00:00.001Z'}]
+    MissingReplay:
+      type: object
+      allOf: [{$ref: Period}]
+      description: The missed messages to send
+      properties:
+        catchUp: {type: [boolean, 'null'], description: 'Select instead what was meant for the endpoint and has not arrived, because it was disabled or the last attempt has failed. This leaves out test events, and messages that were skipped or canceled on purpose.'}
+      examples: [{since: '2026-01-31T12:00:00Z', catchUp: true}]
     BulkReplay:
       type: object
       allOf: [{$ref: Period}]
@@ -999,7 +1007,7 @@ components:
     DryRun:
       x-go: tasks.countJSON
       description: The messages that a task would select. One request counts a bounded part of them.
-      examples: [{count: 60, expired: 0, exact: true, iterator: null, until: null}]
+      examples: [{count: 60, expired: 0, exact: true, iterator: null, until: null, asOf: '2026-02-01T12:00:00.001Z'}]
     Recovery:
       x-go: tasks.taskJSON
       description: A task

@@ -298,6 +298,12 @@ components:
       description: An alternative to the idempotency_key field. The value may be quoted. If both are given, they must be equal.
       schema: {type: string, maxLength: 255}
       example: ord_123-paid
+    RepeatKey:
+      name: Idempotency-Key
+      in: header
+      description: For 12 hours after a success, a request with the same key, credential, URL and body gets the first response and is not carried out again.
+      schema: {type: string, maxLength: 255}
+      example: 6f1c2a90-form
     ScheduleKey:
       name: Idempotency-Key
       in: header
@@ -308,6 +314,7 @@ components:
     IncludePayload: {name: include, in: query, description: Set to payload to include the headers and body., schema: {type: string, enum: [payload]}, example: payload}
     PurgeAll: {name: all, in: query, description: 'Set to true, instead of a filter, to remove all dead letters.', schema: {type: boolean}, example: true}
     PurgeDryRun: {name: dry_run, in: query, description: Count the matches without removing them., schema: {type: boolean, default: false}, example: true}
+    PurgeAsOf: {name: as_of, in: query, description: The as_of of a dry run. Dead letters that it has not counted are kept., schema: {type: string, format: date-time}, example: '2026-06-10T14:22:10.001Z'}
     PurgeRate:
       name: rate_per_second
       in: query
@@ -1346,7 +1353,7 @@ components:
       examples: [{job_id: job_0f3k7n9s2v1m4, replay_id: job_0f3k7n9s2v1m4, kind: replay, status: running, matched: 40000, done: 1200, skipped: 0, remaining: 38800, rate_per_second: 500, filter: {host: your-app.com, until: '2026-06-10T14:22:10.001Z'}, created_at: '2026-06-10T14:22:10Z', updated_at: '2026-06-10T14:22:12Z'}]
     JobAttempts:
       x-go: native.jobAttemptsJSON
-      description: For a recent change with keep_retries, how the attempts of its first 1,000 deliveries have ended. Absent after a restart or a failover.
+      description: For a recent replay, resend, or change with replay or keep_retries, how many of its first 1,000 deliveries have arrived. Absent after a restart or a failover.
       examples: [{delivered: 2, failed: 1, waiting: 0}]
     JobResend:
       x-go: native.resendJSON
@@ -1389,6 +1396,7 @@ components:
         filter: {$ref: Filter}
         change: {$ref: Change}
         dry_run: {type: boolean, description: 'Count the matches without changing them. Default: false.'}
+        as_of: {type: string, format: date-time, description: 'The as_of of a dry run. Deliveries that it has not counted are left alone.', examples: ['2026-06-10T14:22:10.001Z']}
         rate_per_second: {type: integer, minimum: 1, maximum: 1000000, description: 'Maximum deliveries per second. If omitted, the job runs as fast as it can without delaying other work.'}
       examples:
         - {filter: {}, change: {replace_prefix: {from: https://old.your-app.com, to: https://your-app.com/hooks}, replay: true}, dry_run: true}
@@ -1421,6 +1429,7 @@ components:
       properties:
         filter: {$ref: Filter}
         dry_run: {type: boolean, description: 'Count the matches without changing them. Default: false.'}
+        as_of: {type: string, format: date-time, description: 'The as_of of a dry run. Deliveries that it has not counted are left alone.', examples: ['2026-06-10T14:22:10.001Z']}
         rate_per_second: {type: integer, minimum: 1, maximum: 1000000, description: 'Maximum deliveries per second. If omitted, the job runs as fast as it can without delaying other work.'}
       examples: [{filter: {host: your-app.com}, dry_run: true}, {filter: {label: invoices}, rate_per_second: 500}]
     Warnings:

@@ -62,7 +62,7 @@ type API struct {
 	*Tokens
 	httpsOnly bool
 	inboxes   inboxes.Handlers
-	replays   replayer
+	replays   web.Replayer
 	customers *customerLimits
 }
 
@@ -267,7 +267,11 @@ func (a *API) handle(c *rest.Call, h rest.Handler) error {
 	case c.Idempotency == nil:
 		return callHandler(c, h)
 	}
-	return a.replays.once(c, func() error { return callHandler(c, h) })
+	return a.replays.Once(c.Call, web.Repeatable{Owner: c.Account, Hash: *c.Idempotency}, func() (store bool, err error) {
+		err = callHandler(c, h)
+		// A customer's request that has changed nothing has not passed the budget, so it stores nothing.
+		return !c.ResponseStored && !(c.Reads && c.ByCustomer()), err
+	})
 }
 
 // callHandler finds the application of the path, refuses a body where the route documents none, and calls h.

@@ -42,11 +42,16 @@ type countJSON struct {
 	Iterator *string `json:"iterator" schema:"maxLength: 32"`
 	// The time that the count has reached; null if it is exact
 	Until rest.Time `json:"until" schema:"$ref: OptionalTime"`
+	// Pass it to the further parts of the count, and to the real request, which then sends only the messages that were counted.
+	AsOf rest.Time `json:"asOf,omitzero"`
 }
 
 // count responds with the size of one part of a selection.
 func count(c *rest.Call, sel fanout.Selection, from delivery.ID) error {
 	c.Reads, c.ResponseStored = true, true
+	if sel.AsOf.IsZero() {
+		sel.AsOf = c.Engine.Jobs().AsOf(sel.Since)
+	}
 	n, err := c.Engine.Jobs().Tasks().Count(c.Account, sel, from)
 	if err != nil {
 		return err
@@ -55,5 +60,7 @@ func count(c *rest.Call, sel fanout.Selection, from delivery.ID) error {
 	if !exact {
 		until = n.Next.Time()
 	}
-	return jsonenc.Respond(c.HTTP, fasthttp.StatusOK, countJSON{n.Sendable, n.Expired, exact, jsonenc.If(!exact, hex.EncodeToString(n.Next[:])), rest.Time(until)})
+	return jsonenc.Respond(c.HTTP, fasthttp.StatusOK, countJSON{
+		n.Sendable, n.Expired, exact, jsonenc.If(!exact, hex.EncodeToString(n.Next[:])), rest.Time(until), rest.Time(sel.AsOf),
+	})
 }

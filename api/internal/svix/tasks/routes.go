@@ -17,7 +17,7 @@ func Routes() []rest.Route {
 	return []rest.Route{
 		{Method: "POST", Path: endpoint + "/recover", Access: rest.CreateAttempts, Scope: web.Support, Handler: recoverFailed, Flags: web.DryRun, Doc: web.Doc{
 			ID: "recoverMessages", Tag: "Tasks", Summary: "Replay failed messages",
-			Description: "Selects the messages that have a failed attempt in the period and have never arrived at the endpoint. The period may be 14 days " +
+			Description: "Selects the messages that have a failed attempt in the period and have never arrived at the endpoint, except test events. The period may be 14 days " +
 				"long. A disabled endpoint gets 400 with endpoint_disabled.",
 			Params: []string{"DryRun", "DryRunIterator", "IdempotencyKey"}, In: "Period",
 			Out: web.Out(200, "DryRun", "The count of a dry run").Or(202, "Recovery", "The task"), Responses: []string{"StorageFull"},
@@ -26,7 +26,7 @@ func Routes() []rest.Route {
 			ID: "replayMissingMessages", Tag: "Tasks", Summary: "Send missed messages",
 			Description: "Selects the messages of the period that pass the endpoint's filters, and have neither an attempt nor a pending delivery there. A " +
 				"disabled endpoint gets 400 with endpoint_disabled, and since after until 400 with invalid_range.",
-			Params: []string{"DryRun", "DryRunIterator", "IdempotencyKey"}, In: "Period",
+			Params: []string{"DryRun", "DryRunIterator", "IdempotencyKey"}, In: "MissingReplay",
 			Out: web.Out(200, "DryRun", "The count of a dry run").Or(202, "Task", "The task"), Responses: []string{"StorageFull"},
 		}},
 		{Method: "POST", Path: endpoint + "/bulk-replay", Access: rest.CreateAttempts, Scope: web.Support, Handler: bulkReplay, Flags: web.DryRun, Doc: web.Doc{

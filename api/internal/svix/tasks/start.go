@@ -36,8 +36,14 @@ func recoverFailed(c *rest.Call) error {
 	return start(c, sel)
 }
 
-// replayMissing starts to send the messages that were never queued for an endpoint.
-func replayMissing(c *rest.Call) error { return start(c, readPeriod(c.Body(), fanout.Missing)) }
+// replayMissing starts to send the messages that were never queued for an endpoint, or all that it has missed.
+func replayMissing(c *rest.Call) error {
+	in := c.Body()
+	if in.Field("catchUp").Bool() {
+		return start(c, readPeriod(in, fanout.Missed))
+	}
+	return start(c, readPeriod(in, fanout.Missing))
+}
 
 // bulkReplay starts to resend the messages that were attempted at an endpoint.
 func bulkReplay(c *rest.Call) error {
@@ -73,7 +79,9 @@ func expungeAll(c *rest.Call) error {
 
 func readPeriod(in *fields.Object, kind fanout.SelectionKind) fanout.Selection {
 	in.AcceptIf(jsondec.IsDryRunName) // for readDryRun
-	return fanout.Selection{Kind: kind, Since: rest.ReadTime(in.Field("since").Required()), Until: rest.ReadTime(in.Field("until"))}
+	return fanout.Selection{
+		Kind: kind, Since: rest.ReadTime(in.Field("since").Required()), Until: rest.ReadTime(in.Field("until")), AsOf: rest.ReadTime(in.Field("asOf")),
+	}
 }
 
 func start(c *rest.Call, sel fanout.Selection) error {

@@ -139,6 +139,14 @@ type resendJSON struct {
 	Endpoint  string `json:"endpointId" schema:"$ref: EndpointID"`
 	// The start of its period
 	Since rest.Time `json:"since" schema:"$ref: OptionalTime"`
+	// What has become of its first 1,000 messages. Absent before it has queued any, and after a restart or a failover.
+	Attempts *attemptsJSON `json:"attempts,omitzero"`
+}
+
+type attemptsJSON struct {
+	Delivered int `json:"delivered" schema:"$ref: Count"` // Messages that have arrived
+	Failed    int `json:"failed" schema:"$ref: Count"`    // Messages whose attempt has failed
+	Waiting   int `json:"waiting" schema:"$ref: Count"`   // Messages whose attempt has not ended yet
 }
 
 func showTask(j *engine.Job) taskJSON {
@@ -146,7 +154,7 @@ func showTask(j *engine.Job) taskJSON {
 	return taskJSON{idOf(j), statuses[j.Status], sel.Kind.String(), rest.Time(j.UpdatedAt), &dataJSON{
 		resendJSON: jsonenc.If(j.Kind == job.Resend, resendJSON{
 			Sent: j.Done, Skipped: j.Skipped, Matched: jsonenc.CountOrNull(j.Matched), Throttled: j.Throttled,
-			Endpoint: fanout.EndpointPrefix.Format(sel.Endpoint), Since: rest.Time(sel.Since),
+			Endpoint: fanout.EndpointPrefix.Format(sel.Endpoint), Since: rest.Time(sel.Since), Attempts: (*attemptsJSON)(j.Attempts),
 		}),
 		Purged: jsonenc.If(j.Kind == job.Expunge, j.Done), Queued: j.Queued,
 		Error: jsonenc.If(j.Status == engine.JobCanceled, cmp.Or(j.Error, "canceled")),

@@ -204,6 +204,7 @@ func (b bulkFlags) run(sh *terminal.Shell, api *remote.Session, flags filterFlag
 		if err := sh.Confirm(op.confirmation.Yes, fmt.Sprintf("This would %s %s.", op.verb, deliveriesText(n))); err != nil {
 			return err
 		}
+		work.AsOf = counted.AsOf
 	}
 	j, err := op.call(sh.Ctx, work)
 	if err != nil {

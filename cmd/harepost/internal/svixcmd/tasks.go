@@ -112,6 +112,7 @@ func (c *endpointsRecoverCmd) Run(sh *terminal.Shell, api *remote.Session) error
 type endpointsReplayMissingCmd struct {
 	taskArgs    `embed:""`
 	periodFlags `embed:""`
+	CatchUp     bool `name:"catch-up" help:"Send instead all that has not arrived because the endpoint was disabled or has failed, except what was skipped or canceled on purpose."`
 }
 
 // Help returns the text that kong shows below the usage line.
@@ -121,7 +122,11 @@ func (c *endpointsReplayMissingCmd) Help() string {
 
 // Run starts the replay.
 func (c *endpointsReplayMissingCmd) Run(sh *terminal.Shell, api *remote.Session) error {
-	return c.startTask(sh, api, "/replay-missing", c.periodFlags, fields{})
+	body := fields{}
+	if c.CatchUp {
+		body["catchUp"] = true
+	}
+	return c.startTask(sh, api, "/replay-missing", c.periodFlags, body)
 }
 
 type endpointsBulkReplayCmd struct {

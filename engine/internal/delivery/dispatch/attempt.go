@@ -106,7 +106,7 @@ var (
 
 	callbackOutdated = &ending{delivery.Canceled, delivery.OutcomeRejected, "canceled: not sent, because the delivery was replayed after the failure that this callback reports"}
 
-	endpointDisabled = &ending{delivery.Rejected, delivery.OutcomeRejected, "canceled: not sent, because the endpoint is disabled"}
+	endpointDisabled = &ending{delivery.Rejected, delivery.OutcomeRejected, fanout.NotSentToDisabled}
 	unsubscribed     = &ending{delivery.Rejected, delivery.OutcomeRejected, "canceled: not sent, because the endpoint no longer subscribes to the message"}
 	appDeleted       = &ending{delivery.Canceled, delivery.OutcomeRejected, "canceled: the application was deleted"}
 	endpointDeleted  = &ending{delivery.Canceled, delivery.OutcomeRejected, "canceled: the endpoint was deleted"}

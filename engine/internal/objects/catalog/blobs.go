@@ -59,6 +59,12 @@ func (s blobs) SaveResponse(ctx context.Context, a account.ID, hash [16]byte, da
 	if err != nil {
 		return err
 	}
+	if a == command.ServerAccount {
+		defer s.nameLocks.lock(a, record.TokenSecret.Key()).Unlock()
+		if err := s.addServerKey(w); err != nil {
+			return err
+		}
+	}
 	// The request has taken effect, so the budget must not refuse its response.
 	s.opts.Budgets.Charge(w.payer, int64(budget.ChangeBytes+len(data)))
 	w.payer = budget.Payer{}
@@ -113,16 +119,22 @@ func (s blobs) TokenSecret(ctx context.Context) ([]byte, error) {
 	if err := s.admit(w); err != nil {
 		return nil, err
 	}
-	if s.vault.Enabled() && s.core.State().Directory().DataKey(w.Account) == nil {
-		if err := s.vault.AddDataKey(context.WithoutCancel(ctx), w.term, w.Account); err != nil {
-			return nil, err
-		}
+	if err := s.addServerKey(w); err != nil {
+		return nil, err
 	}
 	w.urgent = true // tokens must work while the disk is full
 	if err := s.commitBlob(w, record.TokenSecret, key, secret); err != nil {
 		return nil, err
 	}
 	return secret, nil
+}
+
+// addServerKey gives command.ServerAccount a data key, if it needs one. The caller has locked the token secret.
+func (s blobs) addServerKey(w *write) error {
+	if !s.vault.Enabled() || s.core.State().Directory().DataKey(w.Account) != nil {
+		return nil
+	}
+	return s.vault.AddDataKey(context.WithoutCancel(w.ctx), w.term, w.Account)
 }
 
 // readTokenSecret returns the secret, and whether it is stored in the form that it would get now.

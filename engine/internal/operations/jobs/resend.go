@@ -114,6 +114,11 @@ func (s *Service) advanceResend(ctx context.Context, w *work) (time.Time, error)
 		return time.Time{}, err
 	}
 	step := messages.JobStep{Job: id, After: next, Last: next.IsZero()}
+	deliveries := make([]delivery.ID, len(ids))
+	for i, message := range ids {
+		deliveries[i] = message.ForEndpoint(ep.ID)
+	}
+	defer s.follow(&j, deliveries)()
 	resent, err := s.opts.Messages.ResendAll(ctx, term, payerOf(&j), ep.App, ep.ID, ids, step)
 	if err != nil {
 		return time.Time{}, err
@@ -137,7 +142,7 @@ func (s *Service) selectMessages(j *job.Job, ep *fanout.Endpoint, after delivery
 			Selection: j.Messages, Account: j.Account, Receiver: ep, Now: j.CreatedAt, After: after, Limit: limit,
 		})
 		if err == nil && ep.Filter != nil {
-			ids, err = s.opts.Messages.Passing(st, j.Account, ep, ids, j.Messages.Kind != fanout.Missing)
+			ids, err = s.opts.Messages.Passing(st, j.Account, ep, ids, j.Messages.Kind != fanout.Missing && j.Messages.Kind != fanout.Missed)
 		}
 		return err
 	})

@@ -110,6 +110,22 @@ func narrow(k job.Kind, f delivery.Filter) delivery.Filter {
 	return f
 }
 
+// recordLag is about how long the record of an attempt takes to reach the state: it waits up to 5 ms for
+// a frame, and then for the sync.
+const recordLag = 15 * time.Millisecond
+
+// AsOf returns the time for a dry run to count by, so that a job with the same time affects nothing else.
+// It returns once the state shows what has happened before that time. The time is zero for a period that
+// begins in the future; see newJob.
+func (s *Service) AsOf(since time.Time) time.Time {
+	now := s.core.Timestamp()
+	if since.After(now.Add(futureSince)) {
+		return time.Time{}
+	}
+	time.Sleep(recordLag)
+	return now.Add(time.Millisecond)
+}
+
 // CountMatching returns the number of deliveries that a job would process.
 func (s *Service) CountMatching(ctx context.Context, a account.ID, k job.Kind, f delivery.Filter) (int64, error) {
 	n, err := s.count(ctx, a, narrow(k, f), nil)
@@ -149,6 +165,9 @@ func (s *Service) newJob(a account.ID, k job.Kind, f delivery.Filter, ratePerSec
 	// is meant for the deliveries that a wrong clock has dated.
 	if until := now.Add(time.Millisecond); !f.Since.After(now.Add(futureSince)) && (f.Until.IsZero() || f.Until.After(until)) {
 		f.Until = until
+	}
+	if !f.AsOf.IsZero() && f.AsOf.Before(f.Until) {
+		f.Until = f.AsOf
 	}
 	return job.Job{
 		ID: id, Account: a, Kind: k, Filter: f, RatePerSecond: ratePerSecond,

@@ -96,6 +96,9 @@ func (s *Service) stepControl(ctx context.Context, term uint64, j *job.Job, page
 	for i := range page.Deliveries {
 		c.IDs = append(c.IDs, page.Deliveries[i].ID)
 	}
+	if j.Kind == job.Replay {
+		defer s.follow(j, c.IDs)()
+	}
 	changed, err := s.proposeIfReadable(ctx, term, &c, nil)
 	if err == nil {
 		s.core.Metrics.CountControl(j.Kind, changed, len(c.IDs)-changed)

@@ -77,18 +77,21 @@ func (sel *Selector) rule() (search, func(*view, hit) (delivery.ID, bool)) {
 		q.Filter.Status = new(fanout.Fail)
 		period := between(sel.Since, sel.Until)
 		return q.search(keys.SpaceAttemptIndex, sel.Endpoint, attemptClasses(&q.Filter)), func(v *view, h hit) (delivery.ID, bool) {
-			return h.message, v.startsFailures(h, sel.Endpoint, period)
+			return h.message, v.startsFailures(h, sel.Endpoint, period) && !v.isTest(h.message)
 		}
-	case fanout.Missing:
+	case fanout.Missing, fanout.Missed:
 		if !sel.Receiver.OfInbox { // whose types also select longer ones
 			q.Filter.EventTypes = sel.Receiver.EventTypes
 		}
 		return q.search(keys.SpaceMessageIndex, fanout.ID{}, anyClass), func(v *view, h hit) (delivery.ID, bool) {
-			if v.hasDelivery(h.id, sel.Endpoint) {
+			hasDelivery := v.hasDelivery(h.id, sel.Endpoint)
+			if hasDelivery && (sel.Kind == fanout.Missing || !sel.hasEndedUndelivered(v, h.id)) {
 				return h.id, false
 			}
 			m, ok := v.message(h.id)
-			return h.id, ok && m.ReplayFrom <= sel.Now.UnixMilli() && sel.Receiver.Subscribes(m.EventType, m.Channels)
+			wasDisabled := slices.Contains(m.Skipped, fanout.Skip{Endpoint: sel.Endpoint, Reason: fanout.SkippedDisabled})
+			return h.id, ok && (sel.Kind == fanout.Missing || hasDelivery || wasDisabled) &&
+				m.ReplayFrom <= sel.Now.UnixMilli() && sel.isEarlier(time.UnixMilli(m.ReplayFrom)) && sel.Receiver.Subscribes(m.EventType, m.Channels)
 		}
 	}
 	q.Filter = fanout.Filter{EventTypes: sel.EventTypes, Channel: sel.Channel, Tag: sel.Tag, Status: sel.Status}
@@ -99,8 +102,40 @@ func (sel *Selector) rule() (search, func(*view, hit) (delivery.ID, bool)) {
 			return h.id, false
 		}
 		at := c.attempt()
-		return h.id, hasClass(at.class())
+		if !hasClass(at.class()) || sel.isEarlier(at.ID.Time()) {
+			return h.id, hasClass(at.class())
+		}
+		if !c.last(prefix, withID(prefix, delivery.FirstID(sel.AsOf))) {
+			return h.id, false
+		}
+		if at = c.attempt(); !at.Next.IsZero() {
+			return h.id, hasClass(at.class()) && (sel.Status == nil || *sel.Status == fanout.Sending)
+		}
+		return h.id, hasClass(at.class()) && (sel.Status == nil || *sel.Status == at.Status)
 	}
+}
+
+// isEarlier reports whether a time is before the selection's AsOf, if that is set.
+func (sel *Selector) isEarlier(t time.Time) bool { return sel.AsOf.IsZero() || t.Before(sel.AsOf) }
+
+// hasEndedUndelivered reports whether a message's delivery has ended because its requests have failed or
+// its endpoint was disabled, and no attempt has ever succeeded.
+func (sel *Selector) hasEndedUndelivered(v *view, message delivery.ID) (ended bool) {
+	c, prefix := v.in(keys.SpaceAttempt), endpointPrefix(keys.SpaceAttempt, v.account, message, sel.Endpoint)
+	for range c.under(prefix) {
+		at := c.attempt()
+		if at.Status == fanout.Success {
+			return false
+		}
+		ended = sel.isEarlier(at.ID.Time()) && (at.showsFailure() || at.errorText() == fanout.NotSentToDisabled)
+	}
+	return ended && !v.in(keys.SpaceHold).find(inSpace(keys.SpaceHold, prefix))
+}
+
+// isTest reports whether a message is a test event.
+func (v *view) isTest(message delivery.ID) bool {
+	m, _ := v.message(message)
+	return m.ReplayFrom == NeverReplayed
 }
 
 // startsFailures reports whether h is the first of its message's attempts at an endpoint in w, and

@@ -98,7 +98,7 @@ func (at attemptsAt) failure(h hit) (Failure, bool) {
 	if !made.showsFailure() {
 		return Failure{}, false
 	}
-	if m, _ := at.view.message(h.message); m.ReplayFrom == NeverReplayed { // a test event
+	if at.view.isTest(h.message) {
 		return Failure{}, false
 	}
 	return Failure{
