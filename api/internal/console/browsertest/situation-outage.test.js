@@ -70,7 +70,7 @@ test("a customer sees the outage, and replays its 60 messages", async (t) => {
   assert.equal(receiver.requests.length, 0, "counting sends nothing");
   await step(() => press(page, "Start replay"));
   await see(rows(page, "Replays"), "60 of 60 queued for sending");
-  await see(rows(page, "Replays"), "60 attempts succeeded, none failed");
+  await see(rows(page, "Replays"), "60 of 60 arrived");
   await see(page, /^Healthy$/);
   assert.deepEqual(idsOf(receiver.requests), missed.map(({ id }) => id).sort());
 });
@@ -90,7 +90,7 @@ test("messages that wait for a retry can be replayed after the endpoint works ag
   await field(page.getByRole("dialog"), "From").first().fill("2020-01-01");
   await see(page.getByRole("dialog"), "at most 14 days");
   await field(page.getByRole("dialog"), "Until").first().fill("2020-01-02");
-  await see(page, "This period has no such messages.");
+  await see(page, "There are no such messages.");
   await field(page, "Period").selectOption("Last hour");
   await see(page, "1 message will be sent.");
   await press(page, "Start replay");
@@ -123,7 +123,7 @@ test("messages say why they were not sent, and enabling an endpoint offers what 
   await checkView(page, "portal-message-skipped");
 
   await press(page, "Enable");
-  await see(page.getByRole("dialog"), "4 messages will be sent.");
+  await see(page.getByRole("dialog"), "3 messages will be sent."); // not the one that the receiver has aborted
   await press(page, "Not now");
   await button(page, /^Replay msg_/).click();
   await see(page, "HTTP 200");
@@ -142,11 +142,11 @@ test("messages say why they were not sent, and enabling an endpoint offers what 
 });
 
 test("one step after enabling sends both the failed and the missed messages", async (t) => {
-  const { open, receiver, addEndpoint, send } = await newCustomer(server);
+  const { open, receiver, addEndpoint, send } = await newCustomer(await startPortalServer("--svix-retry-schedule=1ms"));
   const { id } = await addEndpoint();
   await send();
-  receiver.respond = () => ({ status: 410, headers: { "webhook-delivery": "disable, abort-message" } });
-  const refused = await send();
+  receiver.respond = () => ({ status: 410, headers: { "webhook-delivery": "disable" } });
+  const refused = await send({}, 2); // its retry finds the endpoint disabled
   const page = await open(t, `/endpoints/${id}`);
   await see(page, "Its server asked for that");
   receiver.respond = () => ({});

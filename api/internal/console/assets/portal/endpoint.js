@@ -7,13 +7,13 @@ import { h, patch } from "../shared/dom.js";
 import { live } from "../shared/live.js";
 import { table } from "../shared/table.js";
 import { shortTime, time } from "../shared/time.js";
-import { badge, button, pageHeader } from "../shared/widgets.js";
+import { badge, button, empty, pageHeader } from "../shared/widgets.js";
 import { advancedCards } from "./advanced/cards.js";
 import { firstInLine, loadOrder } from "./advanced/order.js";
 import { attemptTable } from "./attempts.js";
 import { app, isSender, may } from "./context.js";
 import {
-  filterForm, listParams, messageFields, nothingFound, resultFields, statusField,
+  filterForm, isFiltered, listParams, messageFields, nothingFound, resultFields, statusField,
 } from "./filters.js";
 import { headersCard } from "./headers.js";
 import { backlog, dayCard, plainState, stateReason } from "./health.js";
@@ -23,7 +23,7 @@ import { endpointName } from "./names.js";
 import { pager } from "./paging.js";
 import { backlogLoader, backlogTables } from "./polling/consumers.js";
 import { connectionCards } from "./polling/token.js";
-import { enableButton, replayButton, replayDialog } from "./resend.js";
+import { enableButton, missedLoader, replayButton, replayDialog } from "./resend.js";
 import { restrictionCard } from "./restriction.js";
 import { secretCard } from "./secret.js";
 import { settingsCard, stopCard } from "./settings.js";
@@ -31,7 +31,7 @@ import { deliveryStatus } from "./status.js";
 import { loadTasks, taskTable } from "./tasks.js";
 import { testEventDialog } from "./test-event.js";
 
-const advice = "A message appears here as soon as the sender creates it for this endpoint.";
+const advice = "A message appears here as soon as the sender creates it for this endpoint, unless the endpoint is disabled.";
 
 /** Loads an endpoint with its health, and its application's conditions. */
 async function loadEndpoint(id) {
@@ -136,7 +136,7 @@ function messageTable(endpoint, page, query) {
       { title: "Status", cell: (message) => deliveryStatus(message, endpoint) },
       { title: "Actions", class: "actions", cell: (m) => replayButton(m, endpoint) },
     ],
-    empty: nothingFound(query, "messages", advice),
+    empty: isFiltered(query) ? nothingFound(query, "messages") : empty("No message was sent to it yet", advice),
   });
 }
 
@@ -163,17 +163,20 @@ async function consumersView({ params: { id }, query, signal }) {
 
 /** @type {import("../shared/router.js").View} */
 async function messagesView({ params: { id }, query, signal }) {
+  const loadMissed = missedLoader();
   const top = h("div", { class: "stack" });
   const [fields, list] = await Promise.all([messageFields(query), live({
     signal,
-    load: () => Promise.all([
-      loadEndpoint(id),
-      app.get(path`/endpoint/${id}/msg`, { ...listParams(query), with_content: false }),
-    ]).then(([endpoint, page]) => Promise.all([
-      endpoint, page, loadTasks(endpoint.id), endpoint.features?.includes("order") && loadOrder(endpoint),
-    ])),
-    render([endpoint, page, tasks, order], refresh) {
-      patch(top, heading(endpoint, "", order && firstInLine(endpoint, order, refresh)), taskTable(tasks, refresh), dayCard(endpoint.health));
+    async load() {
+      const [endpoint, page] = await Promise.all([
+        loadEndpoint(id),
+        app.get(path`/endpoint/${id}/msg`, { ...listParams(query), with_content: false }),
+      ]);
+      const [tasks, order] = await Promise.all([loadTasks(endpoint.id), endpoint.features?.includes("order") && loadOrder(endpoint)]);
+      return [endpoint, page, tasks, order, await loadMissed(endpoint, tasks)];
+    },
+    render([endpoint, page, tasks, order, missed], refresh) {
+      patch(top, heading(endpoint, "", order && firstInLine(endpoint, order, refresh)), missed, taskTable(tasks, refresh), dayCard(endpoint.health));
       return [messageTable(endpoint, page, query), pager(page, query)];
     },
   })]);
@@ -202,7 +205,7 @@ export async function endpointSettingsView({ params: { id } }) {
   const endpoint = await loadEndpoint(id);
   return [
     heading(endpoint, "/settings"),
-    settingsCard(endpoint),
+    await settingsCard(endpoint),
     endpoint.polling
       ? await connectionCards(endpoint)
       : [isSender && restrictionCard(endpoint), secretCard(endpoint), await headersCard(endpoint)],

@@ -13,7 +13,8 @@ import { canceled, failed, messageStatuses, pending, retrying, succeeded } from 
 const names = ["status", "status_code_class", "event_types", "channel", "tag", "payload"];
 const dayMs = 86_400_000;
 
-const isFiltered = (query) => [...names, "id", "since", "until"].some((name) => query[name]);
+/** Reports whether a URL's query narrows its list. */
+export const isFiltered = (query) => [...names, "id", "since", "until"].some((name) => query[name]);
 
 function choice(label, name, query, pairs) {
   const options = [["", "Any"], ...pairs.map(([value, text]) => [String(value), text])];

@@ -7,19 +7,22 @@ import { onlyIf, select } from "../shared/form.js";
 import { count } from "../shared/format.js";
 import { rangeField, readRange } from "../shared/range.js";
 import { navigate, reload } from "../shared/router.js";
-import { shortTime, time } from "../shared/time.js";
 import { button, notice, toast } from "../shared/widgets.js";
 import { app, may } from "./context.js";
 import { href } from "./links.js";
 import { endpointName } from "./names.js";
 
-/** @typedef {{route: string, since?: string, until?: string}} Selection The request of a task. */
+/** @typedef {{route: string, since?: string, until?: string, catchUp?: boolean, asOf?: string}} Selection The request of a task. */
 
 const minuteMs = 60_000;
 const maxRecoveryDays = 14;
 
 // The server counts a bounded number of messages for each request.
 const maxCountRequests = 10;
+const recountMs = 10_000;
+
+const missedText = "Messages of any age that were accepted while the endpoint was disabled, or have failed with no retry left. " +
+  "Those that were skipped or aborted on purpose are left out.";
 
 const resend = (message, endpointID) => app.post(path`/msg/${message.id}/endpoint/${endpointID}/resend`);
 
@@ -51,47 +54,51 @@ function recoveryStart(value) {
   return start > earliest ? new Date(start).toISOString() : `${maxRecoveryDays}d`;
 }
 
-const post = ({ id }, { route, ...range }, params) =>
-  app.post(path`/endpoint/${id}/${route}`, readRange(range), params);
+/** Selects all that has not arrived at an endpoint and is not on its way. */
+const allMissed = ({ createdAt }) => ({ route: "replay-missing", since: createdAt, catchUp: true });
 
-/** Counts what selections would send, up to a limit. `routes` has those that may send any. */
-async function countMessages(endpoint, selections) {
-  const sum = { count: 0, expired: 0, exact: true, routes: new Set() };
-  for (const selection of selections) {
-    let page = {};
-    for (let requests = 0; requests < maxCountRequests; requests++) {
-      page = await post(endpoint, selection, { dry_run: true, iterator: page.iterator });
-      sum.count += page.count;
-      sum.expired += page.expired;
-      if (page.count > 0) sum.routes.add(selection.route);
-      if (page.exact || !page.iterator) break;
-    }
-    sum.exact &&= page.exact;
-    if (!page.exact) sum.routes.add(selection.route);
+const post = ({ id }, { route, ...body }, params) => app.post(path`/endpoint/${id}/${route}`, body, params);
+
+/** Counts what a selection would send, up to a limit. The result's `selection` sends only those messages. */
+async function countMessages(endpoint, selection, maxRequests = maxCountRequests) {
+  const sum = { count: 0, expired: 0, exact: false, selection };
+  for (let requests = 0, iterator; requests < maxRequests && !sum.exact; requests++) {
+    const page = await post(endpoint, sum.selection, { dry_run: true, iterator });
+    sum.count += page.count;
+    sum.expired += page.expired;
+    sum.selection = { ...selection, asOf: page.asOf };
+    ({ exact: sum.exact, iterator } = page);
+  }
+  if (selection.catchUp && !sum.exact) {
+    // The count has seen only the oldest messages, and most missed ones follow the last success.
+    const since = endpoint.health.lastSuccessAt ?? endpoint.updatedAt;
+    sum.count = Math.max(sum.count, (await post(endpoint, { ...sum.selection, since }, { dry_run: true })).count);
   }
   return sum;
 }
 
-const isNothing = (sum) => sum.routes.size === 0;
+const isNothing = (sum) => sum.exact && sum.count === 0;
+
+const amount = (sum) => `${sum.exact ? "" : "At least "}${count(sum.count, "message")}`;
 
 function countNotice(sum) {
   if (sum.count === 0 && !sum.exact) return notice("info", "The messages cannot be counted beforehand.");
   return notice(isNothing(sum) ? "neutral" : "info",
-    isNothing(sum) ? "This period has no such messages." : [
-      h("strong", {}, sum.exact ? "" : "At least ", count(sum.count, "message")), " will be sent.",
+    isNothing(sum) ? "There are no such messages." : [
+      h("strong", {}, amount(sum)), " will be sent.",
       !sum.exact && " The rest is counted after the start.",
     ],
     sum.expired > 0 && ` ${count(sum.expired, "message")} cannot be sent, because the payload is gone.`);
 }
 
 /**
- * Says how many messages tasks would send, starts them, and goes to their progress.
+ * Says how many messages a task would send, starts it, and goes to its progress.
  * @param {object} options
  * @param {Record<string, string>} options.initial The values of the fields at first.
- * @param {(values: Record<string, string>) => Selection[]} options.selections
+ * @param {(values: Record<string, string>) => Selection} options.selectionOf
  * @param {boolean} [options.optional] Whether to stay closed if there is nothing to send.
  */
-async function taskDialog(endpoint, { initial, selections, optional, ...dialog }, ...fields) {
+async function taskDialog(endpoint, { initial, selectionOf, optional, ...dialog }, ...fields) {
   const summary = h("div", { role: "status" });
   let counted; // for the present values of the fields
   let turns = 0;
@@ -102,10 +109,12 @@ async function taskDialog(endpoint, { initial, selections, optional, ...dialog }
     fill(summary, notice("neutral", values ? "Counting…" : "Choose a time to count its messages."));
     if (!values) return;
     try {
-      const sum = await countMessages(endpoint, selections(values));
+      const sum = await countMessages(endpoint, selectionOf(values));
       if (turn === turns) fill(summary, countNotice(counted = sum));
     } catch (error) {
-      if (turn === turns) fill(summary, notice("bad", error.message));
+      const isTooLong = error.status === 422 && values.route === "recover" && error.message.includes(`${maxRecoveryDays} days`);
+      const text = isTooLong ? `A replay of failed messages covers at most ${maxRecoveryDays} days. Choose a shorter period.` : error.message;
+      if (turn === turns) fill(summary, notice("bad", text));
     }
   }
   let timer;
@@ -117,13 +126,10 @@ async function taskDialog(endpoint, { initial, selections, optional, ...dialog }
     // Each digit of a year is a change.
     timer = setTimeout(() => recount(Object.fromEntries(new FormData(form))), 200);
   }
-  async function onSubmit(values) {
+  async function onSubmit() {
     if (!counted) throw new Error("The messages have not been counted yet.");
-    if (isNothing(counted)) throw new Error("There is nothing to send. Choose another time, or cancel.");
-    const { routes } = counted;
-    for (const selection of selections(values)) {
-      if (routes.has(selection.route)) await post(endpoint, selection);
-    }
+    if (isNothing(counted)) throw new Error("There is nothing to send. Choose other messages, or cancel.");
+    await post(endpoint, counted.selection);
   }
 
   await recount(initial);
@@ -133,45 +139,62 @@ async function taskDialog(endpoint, { initial, selections, optional, ...dialog }
   toast("The replay has started. It continues if you close this page.");
 }
 
+/** The name and the explanation of each choice of messages. */
+const choices = {
+  "recover": ["Failed, or still being retried",
+    "Messages that had a failed attempt in the period and have not arrived, also older ones. They are sent now, so repair the receiver first."],
+  "replay-missing": ["Missed: never sent to this endpoint",
+    "Messages that were created in the period, but before the endpoint was added or while it was disabled."],
+  "catch-up": ["All that failed for good or was missed", missedText],
+  "bulk-replay": ["Sent before, even if they arrived", "Messages that were created in the period."],
+};
+
 /** Asks which messages to replay. It proposes those that have failed since the endpoint began to fail. */
 export function replayDialog(endpoint) {
   const { failingSince, waiting } = endpoint.health;
-  const options = [
-    ["recover", "Failed, or still being retried"],
-    ["replay-missing", "Missed: never sent to this endpoint"],
-    ["bulk-replay", "Sent before, even if they arrived"],
-  ];
   // After a success the endpoint is not failing, but older messages may still wait for a retry.
   const initial = { route: "recover", since: failingSince || waiting > 0 ? recoveryStart(failingSince) : "24h" };
-  return taskDialog(endpoint, { title: "Replay messages", initial, selections: (values) => [values] },
-    select("Which messages", { name: "route", value: initial.route, options }),
-    onlyIf(({ route }) => route === "recover",
-      h("small", {}, "Repair the receiver first: they are sent now, even if a retry is planned."),
-      rangeField("Period", initial, { required: true, maxDays: maxRecoveryDays })),
-    onlyIf(({ route }) => route === "replay-missing",
-      h("small", {}, "An endpoint misses the messages that are created before it is added, or while it is disabled.")),
-    onlyIf(({ route }) => route !== "recover", rangeField("Created", { since: "24h" }, { required: true })));
+  const selectionOf = ({ route, ...range }) => (route === "catch-up" ? allMissed(endpoint) : { route, ...readRange(range) });
+  return taskDialog(endpoint, { title: "Replay messages", initial, selectionOf },
+    select("Which messages", { name: "route", options: Object.entries(choices).map(([route, [name]]) => [route, name]) }),
+    Object.entries(choices).map(([route, [, text]]) => onlyIf((values) => values.route === route, h("small", {}, text))),
+    onlyIf(({ route }) => route !== "catch-up", rangeField("Period", initial, { required: true })));
 }
 
-/** Offers the messages that have not reached an endpoint since it last worked. */
-function catchUpDialog(endpoint, lastSuccessAt) {
-  const since = lastSuccessAt ?? endpoint.createdAt;
-  const selections = () =>
-    [{ route: "recover", since: recoveryStart(since) }, { route: "replay-missing", since }];
-  return taskDialog(endpoint,
-    { title: "Replay what it missed?", dismiss: "Not now", initial: {}, selections, optional: true },
-    h("p", {}, "The endpoint is enabled. Since ", time(since, shortTime), ", some messages have failed ",
-      "or were accepted while it was disabled. You can also replay them later."));
+/** Offers all that an endpoint has missed. See taskDialog for the options. */
+function catchUpDialog(endpoint, options) {
+  return taskDialog(endpoint, { title: "Replay what it missed?", initial: {}, selectionOf: () => allMissed(endpoint), ...options },
+    h("p", {}, missedText));
+}
+
+/**
+ * Returns a function that loads the notice of what an endpoint has missed. Counting reads many messages, so it
+ * is repeated only after a change of the endpoint's state or of its replays, and now and then while the count can change.
+ */
+export function missedLoader() {
+  let last = {};
+  return async (endpoint, tasks) => {
+    if (!may("CreateAttempts") || tasks.some(({ status }) => status === "running")) return null;
+    const key = JSON.stringify([endpoint.disabled, tasks[0]?.id, tasks[0]?.data.attempts?.waiting > 0]);
+    if (key !== last.key || ((endpoint.disabled || last.sum?.count > 0) && Date.now() - last.at > recountMs)) {
+      // The page does without the notice, for example if the customer is over a limit.
+      last = { key, at: Date.now(), sum: await countMessages(endpoint, allMissed(endpoint), 1).catch(() => null) };
+    }
+    return last.sum?.count > 0 && notice("info",
+      h("span", {}, h("strong", {}, amount(last.sum), last.sum.count === 1 ? " has" : " have", " not reached this endpoint."),
+        endpoint.disabled ? " Enable it to replay what it missed." : " No attempt is planned."),
+      !endpoint.disabled && button("Replay what it missed", () => catchUpDialog(endpoint), { class: "small" }));
+  };
 }
 
 /** The button that enables a disabled endpoint, and then offers what it has missed. */
 export function enableButton(endpoint) {
-  const route = path`/endpoint/${endpoint.id}`;
   return button("Enable", async () => {
-    const { health } = await app.get(route, { with_health: true });
+    const route = path`/endpoint/${endpoint.id}`;
+    const before = await app.get(route, { with_health: true });
     await app.patch(route, { disabled: false });
     await reload();
     toast("The endpoint is enabled.");
-    if (may("CreateAttempts") && health && !endpoint.polling) await catchUpDialog(endpoint, health.lastSuccessAt);
+    if (may("CreateAttempts") && !endpoint.polling) await catchUpDialog(before, { dismiss: "Not now", optional: true });
   });
 }

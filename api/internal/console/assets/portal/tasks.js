@@ -2,11 +2,11 @@
 
 import { path } from "../shared/api.js";
 import { h } from "../shared/dom.js";
-import { count, number } from "../shared/format.js";
+import { number } from "../shared/format.js";
 import { table } from "../shared/table.js";
 import { time } from "../shared/time.js";
 import { badge, button, toast } from "../shared/widgets.js";
-import { api, app, may } from "./context.js";
+import { api, may } from "./context.js";
 import { href } from "./links.js";
 import { failed } from "./status.js";
 
@@ -16,13 +16,11 @@ import { failed } from "./status.js";
  * @property {"running" | "finished" | "failed"} status
  * @property {keyof typeof names} task
  * @property {{messagesMatched: number | null, messagesSent: number, messagesSkipped: number,
- *   queued: boolean, throttled: boolean, error: string | null, since: string,
- *   createdAt: string, endpointId: string}} data
- * @property {{data: {status: number}[], done: boolean}} [attempts] The newest since it was created.
+ *   queued: boolean, throttled: boolean, error: string | null, since: string, until: string | null,
+ *   createdAt: string, endpointId: string, attempts?: {delivered: number, failed: number, waiting: number}}} data
  */
 
 const recentTasks = 3;
-const recentMs = 3_600_000;
 
 const names = {
   "endpoint.recover": "Failed messages",
@@ -31,26 +29,29 @@ const names = {
 };
 
 /**
- * Loads an endpoint's unfinished and most recent tasks. A task ends when its messages are queued,
- * so the newest that has started gets the attempts that have followed it.
+ * Loads an endpoint's unfinished and most recent tasks.
  * @param {string} endpointID
  * @returns {Promise<Task[]>}
  */
 export async function loadTasks(endpointID) {
   /** @type {{data: Task[]}} */
   const page = await api.get("/background-task", { endpoint_id: endpointID, limit: 100 });
-  const newest = page.data.find((task) => !task.data.queued);
-  if (newest && Date.now() - Date.parse(newest.data.createdAt) < recentMs) {
-    const before = new Date(Date.now() + recentMs).toISOString();
-    newest.attempts = await app.get(path`/attempt/endpoint/${endpointID}`,
-      { after: newest.data.createdAt, before, limit: 100, with_content: false });
-  }
   return page.data.filter((task, i) => i < recentTasks || task.status === "running");
+}
+
+/**
+ * A task finishes when its messages are queued. It is green only if all of them are known to have arrived.
+ * @param {Task["data"]} data
+ */
+function outcome({ attempts, messagesSent }) {
+  if (attempts?.failed) return attempts.delivered + attempts.waiting > 0 ? badge("warn", "Partly failed") : badge("bad", "Failed");
+  if (attempts?.waiting) return badge("info", "Sending");
+  return badge(messagesSent > 0 && attempts?.delivered === messagesSent ? "good" : "neutral", "Done");
 }
 
 /** @param {Task} task */
 function state({ status, data }) {
-  if (status === "finished") return badge("good", "Done");
+  if (status === "finished") return outcome(data);
   if (status === "running") return data.queued ? badge("neutral", "Queued") : badge("info", "Running");
   if (data.error === "canceled") return badge("neutral", "Canceled");
   return [badge("bad", "Stopped"), h("small", {}, `Because ${data.error}.`)];
@@ -73,14 +74,21 @@ function progress({ status, data }) {
 }
 
 /** @param {Task} task */
-function result({ data: { endpointId, createdAt }, attempts }) {
-  if (!attempts?.data.length) return null;
-  const failures = attempts.data.filter(({ status }) => status === failed).length;
+function result({ data: { endpointId, createdAt, messagesSent, attempts } }) {
+  if (!attempts) return null;
+  const followed = attempts.delivered + attempts.failed + attempts.waiting;
   const url = href(path`/endpoints/${endpointId}/attempts`, { status: failed, since: createdAt });
   return h("small", {},
-    attempts.done ? "Since its start, " : `Of the last ${attempts.data.length}, `,
-    `${count(attempts.data.length - failures, "attempt")} succeeded, `,
-    failures > 0 ? h("a", { href: url }, `${number(failures)} failed`) : "none failed");
+    `${number(attempts.delivered)} of ${followed < messagesSent ? "the first " : ""}${number(followed)} arrived`,
+    attempts.failed > 0 && [", ", h("a", { href: url }, `${number(attempts.failed)} failed`)]);
+}
+
+/**
+ * A recovery selects by the times of failed attempts, and the other tasks by the times of messages.
+ * @param {Task} task
+ */
+function period({ task, data: { since, until } }) {
+  return [task === "endpoint.recover" ? "Failed since " : "Created since ", time(since), until && h("small", {}, "until ", time(until))];
 }
 
 /**
@@ -104,7 +112,7 @@ export function taskTable(tasks, refresh) {
       key: (task) => task.id,
       columns: [
         { title: "Selection", class: "wide", cell: (task) => names[task.task] },
-        { title: "Messages from", cell: (task) => time(task.data.since) },
+        { title: "Period", class: "wide", cell: period },
         { title: "Status", cell: state },
         { title: "Progress", class: "wide", cell: (task) => [progress(task), result(task)] },
         { title: "Actions", class: "actions", cell: cancelButton },
