@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { checkPage, checkView, MARKUP, tabTo, until } from "./harness/index.js";
+import { checkPage, checkView, faultAt, MARKUP, tabTo, until } from "./harness/index.js";
 import {
   addEventTypes, button, field, follow, isSignedBy, loaded, newCustomer, order, press, rows, see,
   startPortalServer,
@@ -34,7 +34,7 @@ test("a customer adds an endpoint, tests it and rotates its secret", async (t) =
   await field(page, "Channels").fill("eu, u/s");
   await field(page, "Rate limit").fill("50");
   await press(page, "Add endpoint");
-  await see(page.getByRole("alert"), "Channels: must");
+  await faultAt(page, "Channels", "It must");
   await checkPage(page, "portal-form-error");
   await field(page, "Channels").fill("eu, us");
   await press(page, "Add endpoint");

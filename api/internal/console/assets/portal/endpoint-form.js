@@ -2,17 +2,19 @@
 
 import { path } from "../shared/api.js";
 import { fill, h } from "../shared/dom.js";
+import { guardEdits } from "../shared/edits.js";
 import { count } from "../shared/format.js";
-import { checkbox, form, input, onlyIf, submitButton } from "../shared/form.js";
+import { checkbox, FieldError, form, input, onlyIf, submitButton } from "../shared/form.js";
 import { navigate } from "../shared/router.js";
 import { empty, pageHeader, toast } from "../shared/widgets.js";
 import { inBatches } from "./batches.js";
 import { matchingTypes, summaryOf } from "./catalog.js";
 import { api, app, isInbox, isSender, may } from "./context.js";
-import { changes, metadataField, readJSON, readNames, withLabels } from "./fields.js";
+import { atField, changes, changesCheck, metadataField, readNames, readStrings } from "./fields.js";
 import { href, link } from "./links.js";
 import { loadAll } from "./paging.js";
 import { restrictionWarning } from "./restriction.js";
+import { confirmSubscription } from "./waiting.js";
 
 const minTypesForSearch = 8;
 const batchTypes = 50;
@@ -25,7 +27,7 @@ const labels = {
   channels: "Channels",
   throttleRate: "Rate limit",
   uid: "UID",
-  metadata: "Metadata",
+  trustUrl: "The URL is in your own network",
 };
 
 function eventTypePicker(catalog, initial) {
@@ -91,7 +93,8 @@ async function selectionFields({ eventTypes, channels }) {
   ];
 }
 
-function readSettings(values, data) {
+function readSettings(data) {
+  const values = Object.fromEntries(data);
   return {
     ...("url" in values ? { url: values.url, throttleRate: Number(values.throttleRate) || null } : { polling: true }),
     description: values.description,
@@ -100,7 +103,7 @@ function readSettings(values, data) {
       : { eventTypes: data.has("eventTypes") ? data.getAll("eventTypes") : null, channels: readNames(values.channels) }),
     ...(isSender && {
       uid: values.uid.trim() || null,
-      metadata: readJSON(labels.metadata, values.metadata),
+      metadata: readStrings("metadata", values.metadata),
       ...(values.restricted && { restricted: true }),
       ...(values.trustUrl && { trustUrl: true }),
     }),
@@ -117,17 +120,28 @@ function senderFields({ id, uid, metadata, polling: isPolling }) {
     !id && !isInbox && onlyIf(({ polling }) => !polling, checkbox("The URL comes from the customer", {
       name: "restricted", hint: "The endpoint is then restricted to public addresses, as in the portal.",
     })),
-    !isInbox && !isPolling && onlyIf(({ polling, restricted }) => !polling && !restricted, checkbox("The URL is in your own network", {
+    !isInbox && !isPolling && onlyIf(({ polling, restricted }) => !polling && !restricted, checkbox(labels.trustUrl, {
       name: "trustUrl", hint: "This approves it, so that it can reach the private addresses in --egress-allow.",
     })),
   ];
 }
 
+/** Throws an error again, in the words of this form. */
+function inFormTerms(error) {
+  if (error.status === 409 && /\buid\b/i.test(error.message)) throw new FieldError("uid", "Another endpoint of the application has this UID.");
+  if (error.field === "url") error.message = error.message.replace(/approve it with "trustUrl".*/, `tick "${labels.trustUrl}".`);
+  if (error.field === "eventTypes" && !isInbox) error.message = `${labels.eventTypes}: ${error.message}`; // it is shown above the form
+  throw error;
+}
+
+/** save gets the settings and those that the form has started with. It returns nothing if the user declines. */
 async function formView({ title, submit, cancelRoute, save }, endpoint) {
   const header = pageHeader(title, { back: { href: href(cancelRoute), label: "Back" } });
   if (!may("ManageEndpoint")) return [header, empty("Your access does not allow this")];
   async function onSubmit(values, data) {
-    const { id, warnings } = await save(readSettings(values, data)).catch(withLabels(labels));
+    const saved = await save(readSettings(data), initial).catch(atField((name) => name.split(".")[0])).catch(inFormTerms);
+    if (!saved) return;
+    const { id, warnings } = saved;
     await navigate(href(path`/endpoints/${id}/settings`), { replace: true });
     if (warnings) toast(`The endpoint is saved, but ${warnings[0]}.`, "warn");
     else toast("The endpoint is saved.");
@@ -135,7 +149,8 @@ async function formView({ title, submit, cancelRoute, save }, endpoint) {
   const field = (name, attributes) =>
     input(labels[name], { name, value: endpoint[name], ...attributes });
   const ifCalled = (content) => onlyIf(({ polling }) => !polling && !endpoint.polling, content);
-  return [header, form({ onSubmit, class: "card stack endpoint-form" },
+  const { throttleRate: appRate } = await app.get("");
+  const element = form({ onSubmit, class: "card stack endpoint-form" },
     endpoint.id && !endpoint.polling && restrictionWarning(endpoint, "Changing the URL"),
     ifCalled(field("url", {
       // The type "url" would refuse pasted links, which the server can read.
@@ -150,11 +165,14 @@ async function formView({ title, submit, cancelRoute, save }, endpoint) {
     await selectionFields(endpoint),
     ifCalled(field("throttleRate", {
       type: "number", min: 1, max: 65535,
-      hint: "Optional. The maximum number of messages per second. Further messages wait.",
+      hint: ["Optional. The maximum number of messages per second. Further messages wait.", appRate && ` The default is ${appRate}.`],
     })),
     isSender && senderFields(endpoint),
     h("div", { class: "row" },
-      submitButton(submit), link(cancelRoute, "Cancel", { class: "button" })))];
+      submitButton(submit), link(cancelRoute, "Cancel", { class: "button" })));
+  // The endpoint itself would differ from an untouched form, for example in the order of its event types.
+  const initial = readSettings(new FormData(element));
+  return [header, guardEdits(element)];
 }
 
 /** @type {import("../shared/router.js").View} */
@@ -165,9 +183,14 @@ export function newEndpointView() {
 
 /** @type {import("../shared/router.js").View} */
 export async function editEndpointView({ params: { id } }) {
-  const endpoint = await app.get(path`/endpoint/${id}`);
-  const save = (settings) => app.patch(path`/endpoint/${id}`,
-    { ...changes(endpoint, settings), ...(settings.trustUrl && { url: settings.url }) });
+  const route = path`/endpoint/${id}`;
+  const endpoint = await app.get(route);
+  const check = changesCheck(endpoint, () => app.get(route));
+  async function save(settings, initial) {
+    const changed = { ...changes(initial, settings), ...(settings.trustUrl && { url: settings.url }) };
+    await check(changed);
+    return await confirmSubscription(endpoint, changed) && app.patch(route, changed);
+  }
   const cancelRoute = path`/endpoints/${id}/settings`;
   return formView({ title: "Edit endpoint", submit: "Save", cancelRoute, save }, endpoint);
 }

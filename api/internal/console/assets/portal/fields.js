@@ -1,6 +1,7 @@
 // What the forms of applications, endpoints and event types have in common.
 
 import { APIError, keepDigits } from "../shared/api.js";
+import { conflictCheck } from "../shared/edits.js";
 import { FieldError, textarea } from "../shared/form.js";
 
 /**
@@ -80,6 +81,23 @@ export function readNames(text) {
 export function changes(old, fields) {
   return Object.fromEntries(Object.entries(fields)
     .filter(([name, value]) => JSON.stringify(value) !== JSON.stringify(old[name])));
+}
+
+/**
+ * Like conflictCheck, for a form that sends only its changes. Other fields may have changed meanwhile.
+ * @param {Record<string, unknown>} loaded
+ * @param {() => Promise<Record<string, unknown>>} read
+ * @returns {(changed: Record<string, unknown>) => Promise<void>}
+ */
+export function changesCheck(loaded, read) {
+  /** @type {string[]} */
+  let names;
+  const check = conflictCheck(loaded, async () =>
+    ({ ...loaded, ...Object.fromEntries(Object.entries(await read()).filter(([name]) => names.includes(name))) }));
+  return (changed) => {
+    names = Object.keys(changed);
+    return check();
+  };
 }
 
 /**

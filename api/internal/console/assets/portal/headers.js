@@ -7,33 +7,53 @@ import { input } from "../shared/form.js";
 import { reload } from "../shared/router.js";
 import { table } from "../shared/table.js";
 import { button, card, toast } from "../shared/widgets.js";
-import { app, may } from "./context.js";
+import { app, isSender, may } from "./context.js";
 import { restrictionWarning } from "./restriction.js";
 
 const routeOf = ({ id }) => path`/endpoint/${id}/headers`;
 
+/** Returns the headers in the order of their names. A hidden one has no value. */
+async function loadHeaders(endpoint) {
+  const { headers, sensitive } = await app.get(routeOf(endpoint));
+  return [...Object.keys(headers), ...sensitive].sort()
+    .map((name) => ({ name, value: sensitive.includes(name) ? undefined : headers[name] }));
+}
+
+function visibilityHint() {
+  if (!may("ViewEndpointSecret")) return "Your access does not allow you to see the value again.";
+  return isSender
+    ? "It stays visible here, unless the name is Authorization, WWW-Authenticate, X-Api-Key or X-Auth-Token."
+    : "You cannot see it again if the name suggests a credential, as Authorization and Cookie do.";
+}
+
 async function edit(endpoint, old) {
-  const onSubmit = ({ name, value }) => app.patch(routeOf(endpoint), { headers: { [name.trim()]: value } });
+  let known = JSON.stringify(old); // the header that the user means to replace
+  async function onSubmit({ name, value }) {
+    if (value === old?.value) return;
+    const twin = (await loadHeaders(endpoint)).find((header) => header.name.toLowerCase() === name.trim().toLowerCase());
+    if (twin && JSON.stringify(twin) !== known) {
+      known = JSON.stringify(twin);
+      throw new Error(`Nothing was saved, because the endpoint already has ${twin.name} with ` +
+        `${twin.value === undefined ? "a hidden value" : `the value ${twin.value}`}. Save again to replace that value for good.`);
+    }
+    await app.patch(routeOf(endpoint), { headers: { [name.trim()]: value } });
+  }
   const title = old ? "Change header" : "Add header";
   const done = await formDialog({ title, submit: "Save", onSubmit },
     restrictionWarning(endpoint, "Changing a header"),
     input("Name", { name: "name", value: old?.name, required: true, readonly: Boolean(old) }),
-    input("Value", {
-      name: "value", value: old?.value, required: true, autofocus: Boolean(old),
-      hint: may("ViewEndpointSecret")
-        ? "The value of a credential, such as Authorization or Cookie, is never shown again."
-        : "Your access does not allow you to see the value again.",
-    }));
+    input("Value", { name: "value", value: old?.value, required: true, autofocus: Boolean(old), hint: visibilityHint() }));
   if (!done) return;
   await reload();
   toast("The header is saved.");
 }
 
-async function remove(endpoint, { name }) {
+async function remove(endpoint, { name, value }) {
   const done = await formDialog({
     title: "Remove this header?", submit: "Remove", danger: true,
     onSubmit: () => app.patch(routeOf(endpoint), { headers: { [name]: null } }),
-  }, restrictionWarning(endpoint, "Removing a header"), h("p", {}, "Requests to this endpoint will not include ", h("code", {}, name), "."));
+  }, restrictionWarning(endpoint, "Removing a header"), h("p", {}, "Requests to this endpoint will not include ", h("code", {}, name), ".",
+    value === undefined && " Its hidden value is deleted for good."));
   if (!done) return;
   await reload();
   toast("The header is removed.");
@@ -45,9 +65,7 @@ function shownValue({ value }) {
 
 /** The card that lists and edits the headers. */
 export async function headersCard(endpoint) {
-  const { headers, sensitive } = await app.get(routeOf(endpoint));
-  const rows = [...Object.keys(headers), ...sensitive].sort()
-    .map((name) => ({ name, value: sensitive.includes(name) ? undefined : headers[name] }));
+  const rows = await loadHeaders(endpoint);
   const action = (label, run, header) => button(label, () => run(endpoint, header),
     { class: "small", "aria-label": `${label} ${header.name}` });
   const actions = (header) =>
@@ -55,7 +73,7 @@ export async function headersCard(endpoint) {
   return card({
     title: "Custom headers",
     description: "Sent with each request, for example to pass the receiver's authentication." +
-      (sensitive.length > 0 && may("ManageEndpoint")
+      (rows.some(({ value }) => value === undefined) && !isSender && may("ManageEndpoint")
         ? " To change the endpoint's URL, remove the hidden ones first." : ""),
     actions: may("ManageEndpoint") && button("Add header", () => edit(endpoint)),
   }, table({

@@ -11,15 +11,23 @@ import { featuresLink } from "./advanced/cards.js";
 import { app, isInbox, isSender, may } from "./context.js";
 import { href, link } from "./links.js";
 import { endpointName } from "./names.js";
+import { waitingWarning } from "./waiting.js";
+
+/** An endpoint without a rate limit of its own has its application's. */
+async function rateLimit({ throttleRate }) {
+  const rate = throttleRate ?? (await app.get("")).throttleRate;
+  if (!rate) return "None";
+  return [`${count(rate, "message")} per second`, !throttleRate && `, set ${isSender ? "for the application" : "by the sender"}`];
+}
 
 /** The card with the endpoint's filters and rate. */
-export function settingsCard(endpoint) {
-  const { id, uid, metadata, eventTypes, channels, throttleRate, createdAt, polling } = endpoint;
+export async function settingsCard(endpoint) {
+  const { id, uid, metadata, eventTypes, channels, createdAt, polling } = endpoint;
   const edit = link(path`/endpoints/${id}/edit`, "Edit endpoint", { class: "button" });
   return card({ title: "Details", actions: may("ManageEndpoint") && edit }, facts([
     ["Event types", eventTypes?.join(", ") ?? "All"],
     ["Channels", channels?.join(", ") ?? (!isInbox && "All")],
-    ["Rate limit", throttleRate ? `${count(throttleRate, "message")} per second` : !polling && "None"],
+    ["Rate limit", !polling && await rateLimit(endpoint)],
     ["Also uses", featuresLink(endpoint)],
     ["Created", time(createdAt)],
     ["Endpoint ID", idText(id)],
@@ -33,7 +41,8 @@ async function disable({ id, polling }) {
     title: "Disable this endpoint?", submit: "Disable", danger: true,
     onSubmit: () => app.patch(path`/endpoint/${id}`, { disabled: true }),
   }, h("p", {}, "It receives nothing until you enable it again. ",
-    polling ? "Its consumers never get the messages of that time." : "You can then replay the messages that it has missed."));
+    polling ? "Its consumers never get the messages of that time." : "You can then replay the messages that it has missed."),
+  !polling && await waitingWarning({ id }, "will fail without being sent, unless you enable it before the next try"));
   if (!done) return;
   await reload();
   toast("The endpoint is disabled.");
@@ -44,7 +53,10 @@ async function remove(endpoint) {
     title: "Delete this endpoint?", submit: "Delete", danger: true,
     onSubmit: () => app.delete(path`/endpoint/${endpoint.id}`),
   }, h("p", {}, h("strong", {}, endpointName(endpoint)),
-    " receives nothing more, and its secrets and settings are deleted. This cannot be undone."));
+    " receives nothing more, and its secrets and settings are deleted. This cannot be undone."),
+  endpoint.polling
+    ? h("p", {}, "Its consumers lose the messages that they have not read.")
+    : await waitingWarning(endpoint, "will never be sent"));
   if (!done) return;
   await navigate(href("/"), { replace: true });
   toast("The endpoint is deleted.");

@@ -3,27 +3,28 @@
 import { formDialog } from "./dialog.js";
 import { h } from "./dom.js";
 
-/** @type {{element: HTMLFormElement, initial: string} | undefined} */
+/** @type {{element: HTMLFormElement, ignored: string[], initial: string} | undefined} */
 let guarded;
 
-/** @param {HTMLFormElement} element */
-const contentOf = (element) => JSON.stringify([...new FormData(element)]);
+/** @type {(element: HTMLFormElement, ignored: string[]) => string} */
+const contentOf = (element, ignored) => JSON.stringify([...new FormData(element)].filter(([name]) => !ignored.includes(name)));
 
 /**
  * Makes the page ask before it leaves a form whose values have changed. The form's own submission
  * may leave without a question.
  * @param {HTMLElement} form It has its initial values, and leaves the view when it has saved.
+ * @param {string[]} [ignored] The names of fields that the form does not save.
  */
-export function guardEdits(form) {
+export function guardEdits(form, ignored = []) {
   const element = /** @type {HTMLFormElement} */ (form);
-  guarded = { element, initial: contentOf(element) };
+  guarded = { element, ignored, initial: contentOf(element, ignored) };
   return element;
 }
 
 /** Reports whether leaving the view would lose an edit. */
 export function hasUnsavedEdits() {
   if (!guarded?.element.isConnected || guarded.element.ariaBusy) return false;
-  return contentOf(guarded.element) !== guarded.initial;
+  return contentOf(guarded.element, guarded.ignored) !== guarded.initial;
 }
 
 /** Asks whether to give up the unsaved edits, and resolves to true if so. */

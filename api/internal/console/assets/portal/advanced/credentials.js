@@ -2,6 +2,7 @@
 
 import { formDialog } from "../../shared/dialog.js";
 import { h } from "../../shared/dom.js";
+import { conflictCheck } from "../../shared/edits.js";
 import { FieldError, input } from "../../shared/form.js";
 import { button, card, facts } from "../../shared/widgets.js";
 import { app, isSender, may } from "../context.js";
@@ -52,15 +53,28 @@ function setBy({ byCustomer }, fixesURL = true) {
     : fixesURL && `${sender} change the endpoint's URL, or send it to another one with a script`];
 }
 
+/** @param {string} route */
+const loadConfig = async (route) => (await app.get(`${route}-config`)).config;
+
+/**
+ * A dialog that replaces a credential as a whole, unless that has changed since the card showed it as config.
+ * @param {{title: string, route: string, config: unknown, onSubmit: (values: Record<string, string>) => unknown}} options
+ * @param {...import("../../shared/dom.js").Child} fields
+ */
+function replaceDialog({ title, route, config, onSubmit }, ...fields) {
+  const check = conflictCheck(config, () => loadConfig(route));
+  return formDialog({ title, submit: "Save", onSubmit: (values) => check().then(() => onSubmit(values)) }, fields);
+}
+
 /** @param {Endpoint} endpoint */
 export async function oauthCard(endpoint) {
   const route = routeOf(endpoint, "oauth");
-  const { config } = await app.get(`${route}-config`);
+  const config = await loadConfig(route);
   /** @param {Record<string, string>} values */
   const onSubmit = (values) =>
     app.put(route, { ...readOAuth(values), origins: readNames(values.origins) }).catch(withFields("oauth", values));
   const edit = () => afterDialog(
-    formDialog({ title: "OAuth2", submit: "Save", onSubmit },
+    replaceDialog({ title: "OAuth2", route, config, onSubmit },
       restrictionWarning(endpoint, "Saving OAuth2 settings"), oauthFields(config), originsField(endpoint, config?.origins)),
     "The OAuth2 client is saved.");
   return card({
@@ -76,7 +90,7 @@ export async function oauthCard(endpoint) {
 /** @param {Endpoint} endpoint */
 export async function mtlsCard(endpoint) {
   const route = routeOf(endpoint, "mtls");
-  const { config } = await app.get(`${route}-config`);
+  const config = await loadConfig(route);
   const isSecure = /^https:/i.test(endpoint.url);
   /** @param {Record<string, string>} values */
   function onSubmit(values) {
@@ -85,7 +99,7 @@ export async function mtlsCard(endpoint) {
     return app.put(route, { ...tls, ca: tls.ca ?? "", origins: readNames(values.origins) }).catch(withFields("mtls", values));
   }
   const edit = () => afterDialog(
-    formDialog({ title: "Mutual TLS", submit: "Save", onSubmit },
+    replaceDialog({ title: "Mutual TLS", route, config, onSubmit },
       restrictionWarning(endpoint, "Saving a certificate or a CA"), tlsFields(config, true), originsField(endpoint, config?.origins)),
     "The certificates are saved.");
   return card({

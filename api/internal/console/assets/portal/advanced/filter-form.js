@@ -4,13 +4,14 @@ import { path } from "../../shared/api.js";
 import { warningNotices } from "../../shared/attempts.js";
 import { indentJSON } from "../../shared/body.js";
 import { fill, h } from "../../shared/dom.js";
+import { conflictCheck, guardEdits } from "../../shared/edits.js";
 import { checkbox, FieldError, form, input, markField, onlyIf, select, submitButton, textarea } from "../../shared/form.js";
 import { button, card, notice } from "../../shared/widgets.js";
 import { app, may } from "../context.js";
 import { atField, readObject } from "../fields.js";
 import { ConditionError, operators, takesValue, toConditions, toFilter } from "./conditions.js";
 import { failedCondition, roundingNotice } from "./filter.js";
-import { sampleFields, tryButton, withSample } from "./sample.js";
+import { sampleFields, sampleNames, tryButton, withSample } from "./sample.js";
 import { advancedLink, editorHeader, leaveEditor, routeOf } from "./setting.js";
 
 /**
@@ -152,6 +153,7 @@ export async function filterView({ params, query }) {
   const [{ filter }, sample] = await Promise.all([app.get(route), sampleFields(endpoint, query.msg)]);
   const result = h("div", { role: "status" });
   const clear = () => fill(result);
+  const check = conflictCheck(filter, async () => (await app.get(route)).filter);
 
   /** @param {Values} values */
   async function onSubmit(values) {
@@ -160,6 +162,7 @@ export async function filterView({ params, query }) {
     const literal = String("literal" in values);
     const withFields = atField((name) => (name in values ? name : undefined));
     if (!values.try) {
+      await check();
       await app.put(route, `{"filter":${text},"literal":${literal}}`).catch(withFields);
       return leaveEditor(endpoint, text === "null" ? "The endpoint has no filter." : "The filter is saved.");
     }
@@ -169,13 +172,11 @@ export async function filterView({ params, query }) {
       : notice("warn", h("strong", {}, "The message does not match."), " ", failedCondition(verdict)));
   }
 
-  return [
-    editorHeader(endpoint, "Payload filter"),
-    form({ onSubmit, class: "stack filter-form", oninput: clear, onchange: clear },
-      card({ title: "Conditions", description: "They apply to new messages, besides the endpoint's event types and channels." },
-        filterFields(filter)),
-      card({ title: "Try it", description: "Nothing is sent or saved." }, sample, tryButton("Try filter"), result),
-      may("ManageEndpoint") && h("div", { class: "row" },
-        submitButton("Save filter"), advancedLink(endpoint, "Cancel", { class: "button" }))),
-  ];
+  const element = form({ onSubmit, class: "stack filter-form", oninput: clear, onchange: clear },
+    card({ title: "Conditions", description: "They apply to new messages, besides the endpoint's event types and channels." },
+      filterFields(filter)),
+    card({ title: "Try it", description: "Nothing is sent or saved." }, sample, tryButton("Try filter"), result),
+    may("ManageEndpoint") && h("div", { class: "row" },
+      submitButton("Save filter"), advancedLink(endpoint, "Cancel", { class: "button" })));
+  return [editorHeader(endpoint, "Payload filter"), may("ManageEndpoint") ? guardEdits(element, sampleNames) : element];
 }

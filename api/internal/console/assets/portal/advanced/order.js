@@ -4,11 +4,12 @@ import { path } from "../../shared/api.js";
 import { causes, splitError } from "../../shared/causes.js";
 import { formDialog } from "../../shared/dialog.js";
 import { h } from "../../shared/dom.js";
+import { conflictCheck } from "../../shared/edits.js";
 import { checkbox, onlyIf, select } from "../../shared/form.js";
 import { count } from "../../shared/format.js";
 import { live } from "../../shared/live.js";
 import { countdown, shortTime, time } from "../../shared/time.js";
-import { button, card, toast } from "../../shared/widgets.js";
+import { button, card, notice, toast } from "../../shared/widgets.js";
 import { app, may } from "../context.js";
 import { href } from "../links.js";
 import { typeLabel } from "../names.js";
@@ -41,8 +42,14 @@ export const loadOrder = (endpoint) => app.get(routeOf(endpoint, "order"));
  * @param {Order} order
  */
 function edit(endpoint, order) {
+  /** @param {Order} current */
+  const settingOf = ({ ordered, onFailure }) => [ordered, onFailure];
+  const check = conflictCheck(settingOf(order), () => loadOrder(endpoint).then(settingOf));
   /** @param {Record<string, string>} values */
-  const onSubmit = ({ ordered, onFailure }) => app.put(routeOf(endpoint, "order"), { ordered: Boolean(ordered), onFailure });
+  async function onSubmit({ ordered, onFailure }) {
+    await check();
+    await app.put(routeOf(endpoint, "order"), { ordered: Boolean(ordered), onFailure });
+  }
   return afterDialog(formDialog({ title: "Ordered delivery", submit: "Save", onSubmit },
     checkbox("Send one message at a time, in order", {
       name: "ordered", checked: order.ordered,
@@ -51,7 +58,9 @@ function edit(endpoint, order) {
     onlyIf(({ ordered }) => Boolean(ordered), select("When a message has no retry left", {
       name: "onFailure", value: order.onFailure,
       options: [["block", "Wait until it is replayed or skipped"], ["skip", "Continue with the next message"]],
-    }))), "The setting is saved.");
+    })),
+    order.first?.state === "failed" && onlyIf(({ ordered, onFailure }) => !ordered || onFailure === "skip",
+      notice("warn", "Saving skips ", h("code", {}, order.first.msgId), ", which blocks the order. The later messages are sent without it."))), "The setting is saved.");
 }
 
 /**

@@ -10,6 +10,9 @@ import { typeLabel } from "../names.js";
 
 const maxOffered = 25;
 
+/** The names of the fields, none of which is saved. */
+export const sampleNames = ["sample", "msgId", "eventType", "payload"];
+
 /**
  * The fields that choose the message. They offer the newest, those of the endpoint's types first.
  * @param {import("./setting.js").Endpoint} endpoint

@@ -30,6 +30,7 @@ export function tlsFields(old, startsChecked = false) {
       name: "mtls.identity",
       hint: `As PEM, with any intermediate certificates. The key is never shown again.${hasIdentity ? again : ""}`,
     })),
+    hasIdentity && onlyIf((values) => !("with_identity" in values), notice("warn", "Saving deletes the client certificate and its private key.")),
     checkbox("Trust the receiver's own CA", { name: "with_ca", checked: hasCA }),
     onlyIf((values) => "with_ca" in values, pemField("CA certificate", {
       name: "mtls.ca", hint: `As PEM. It is trusted in place of the public authorities.${hasCA ? again : ""}`,

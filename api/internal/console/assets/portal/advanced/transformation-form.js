@@ -3,6 +3,7 @@
 import { APIError, path } from "../../shared/api.js";
 import { formDialog } from "../../shared/dialog.js";
 import { fill, h } from "../../shared/dom.js";
+import { conflictCheck, guardEdits } from "../../shared/edits.js";
 import { checkbox, FieldError, form, markField, submitButton, textarea } from "../../shared/form.js";
 import { button, card, empty, notice } from "../../shared/widgets.js";
 import { app, isSender, may } from "../context.js";
@@ -11,7 +12,7 @@ import { restrictionWarning } from "../restriction.js";
 import { numberLines } from "./line-numbers.js";
 import { errorLine, failureView, previewView, selectLine } from "./preview.js";
 import { readyScripts, startingScript } from "./ready-scripts.js";
-import { sampleFields, tryButton, withSample } from "./sample.js";
+import { sampleFields, sampleNames, tryButton, withSample } from "./sample.js";
 import { advancedLink, editorHeader, leaveEditor, routeOf } from "./setting.js";
 import { explainDisabled } from "./transformation.js";
 
@@ -66,6 +67,8 @@ export async function transformationView({ params, query }) {
     hint: "JavaScript without network or modules. If it throws, the attempt fails, and nothing is sent.",
   });
   const editor = /** @type {HTMLTextAreaElement} */ (codeField.querySelector("textarea"));
+  const shownCode = editor.value; // a text area changes line ends, which is no edit
+  const check = conflictCheck(script, () => app.get(route));
   const markLine = numberLines(editor);
   const result = h("div", { class: "stack", role: "status" });
   const outdated = h("p", { class: "muted", hidden: true }, "This preview is from before your last change.");
@@ -88,7 +91,9 @@ export async function transformationView({ params, query }) {
 
   /** @param {Values} values */
   async function save(values) {
-    await app.patch(route, { ...readScript(values), enabled: "enabled" in values }).catch((error) => {
+    const { code, variables } = readScript(values);
+    await check(); // code and variables are saved together, because saving decides their author
+    await app.patch(route, { code: code === shownCode ? script.code ?? code : code, variables, enabled: "enabled" in values }).catch((error) => {
       markLine(errorLine(error.message));
       selectLine(editor, error.message);
       throw error;
@@ -100,7 +105,7 @@ export async function transformationView({ params, query }) {
   const onSubmit = (values) => (values.try ? preview : save)(values)
     .catch(atField((name) => (name in values ? name : undefined))).catch(explainDisabled);
   const warnings = [restrictionWarning(endpoint, "Saving a script that runs"), authorWarning(script)];
-  return [header, warnings, form({ onSubmit, oninput: () => (outdated.hidden = !result.hasChildNodes()) },
+  return [header, warnings, guardEdits(form({ onSubmit, oninput: () => (outdated.hidden = !result.hasChildNodes()) },
     h("div", { class: "columns editing" },
       h("div", { class: "card stack" },
         readyButtons(editor),
@@ -112,5 +117,5 @@ export async function transformationView({ params, query }) {
         }),
         checkbox("Run the script before each attempt", { name: "enabled", checked: script.enabled || !script.code })),
       card({ title: "Preview", description: "Nothing is sent or saved." }, sample, tryButton("Preview"), outdated, result)),
-    h("div", { class: "row" }, submitButton("Save script"), advancedLink(endpoint, "Cancel", { class: "button" })))];
+    h("div", { class: "row" }, submitButton("Save script"), advancedLink(endpoint, "Cancel", { class: "button" }))), sampleNames)];
 }

@@ -1,0 +1,56 @@
+// Says what a change of an endpoint does to the messages that wait for it.
+
+import { path } from "../shared/api.js";
+import { formDialog } from "../shared/dialog.js";
+import { h } from "../shared/dom.js";
+import { count } from "../shared/format.js";
+import { notice } from "../shared/widgets.js";
+import { app, isInbox } from "./context.js";
+import { pending, retrying } from "./status.js";
+
+/**
+ * @typedef {{eventTypes: string[] | null, channels?: string[] | null}} Subscription
+ * @typedef {{eventType: string, channels: string[] | null}} Message
+ */
+
+/** How many of the queued messages, and of those that wait for a retry, are examined. */
+const maxExamined = 250;
+
+/** @type {(subscription: Subscription, message: Message) => boolean} */
+function receives({ eventTypes, channels }, message) {
+  /** @param {string} name */
+  const selects = (name) => name === message.eventType || (isInbox && message.eventType.startsWith(`${name}.`));
+  return (eventTypes?.some(selects) ?? true) && (channels?.some((name) => message.channels?.includes(name)) ?? true);
+}
+
+/** @type {(old?: string[] | null, names?: string[] | null) => boolean} Without names, an endpoint receives all. */
+const selectsFewer = (old, names) => Boolean(names && (!old || old.some((name) => !names.includes(name))));
+
+/**
+ * Asks before a new subscription drops waiting messages, and reports whether to save it.
+ * @param {Subscription & {id: string, polling?: boolean}} endpoint
+ * @param {Partial<Subscription>} changed
+ */
+export async function confirmSubscription(endpoint, changed) {
+  if (endpoint.polling || !(selectsFewer(endpoint.eventTypes, changed.eventTypes) || selectsFewer(endpoint.channels, changed.channels))) return true;
+  /** @type {{data: Message[], done: boolean}[]} */
+  const pages = await Promise.all([pending, retrying].map((status) =>
+    app.get(path`/endpoint/${endpoint.id}/msg`, { status, limit: maxExamined, with_content: false })));
+  const dropped = pages.flatMap(({ data }) => data).filter((message) => !receives({ ...endpoint, ...changed }, message)).length;
+  const isExact = pages.every(({ done }) => done);
+  if (isExact && dropped === 0) return true;
+  const amount = dropped > 0 ? `${isExact ? "" : "At least "}${count(dropped, "waiting message")} will` : "Some of the waiting messages may";
+  return formDialog({ title: "Drop waiting messages?", submit: "Save and drop", danger: true, onSubmit: () => true },
+    h("p", {}, h("strong", {}, `${amount} fail without being sent`), ", because the endpoint will not receive their event type or channel. ",
+      "They can be replayed afterwards."));
+}
+
+/**
+ * Warns of the messages that wait for an endpoint at this moment, if there are any.
+ * @param {{id: string}} endpoint
+ * @param {string} fate Follows "3 waiting messages".
+ */
+export async function waitingWarning({ id }, fate) {
+  const { waiting } = await app.get(path`/endpoint/${id}/health`);
+  return waiting > 0 && notice("warn", `${count(waiting, "waiting message")} ${fate}.`);
+}
