@@ -58,7 +58,8 @@ test("a credential is created, named by a delivery and a schedule, replaced and 
   await faultAt(page, "Name", "exists already");
 
   await server.api("PUT", "/v1/schedules/report", { cron: "0 0 29 2 *", send: { target: url } });
-  await follow(link(page, "Schedules"));
+  await link(page, "Schedules").click();
+  await press(page, "Discard");
   await follow(link(page, "report"));
   await follow(link(page, "Edit"));
   await field(page, "Credential").fill("no such");

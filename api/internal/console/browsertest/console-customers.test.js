@@ -4,7 +4,7 @@ import { test } from "node:test";
 import {
   button, createAccount, field, follow, link, loaded, openConsole, rows, see, seeRows,
 } from "./harness/console.js";
-import { checkPage, checkView, MARKUP, startReceiver, startServer, until } from "./harness/index.js";
+import { checkPage, checkView, faultAt, MARKUP, startReceiver, startServer, until } from "./harness/index.js";
 
 const server = await startServer("--portal-egress-allow=127.0.0.1/32");
 const receiver = await startReceiver();
@@ -50,7 +50,10 @@ test("customers are paged, filtered, changed and deleted", async (t) => {
   await field(page, "UID").fill("okapi");
   await field(page, "Metadata").fill("{plan: pro}");
   await confirm(page, "Save");
-  await alert(page, "Metadata is not valid JSON");
+  await faultAt(page, "Metadata", "This is not valid JSON");
+  await field(page, "Metadata").fill('{"seats": 5}');
+  await confirm(page, "Save");
+  await faultAt(page, "Metadata", "The value of seats must be text, in quotes.");
   await field(page, "Metadata").fill('{"plan": "pro"}');
   await field(page, "Rate limit").fill("5");
   await checkView(page, "customer-edit");

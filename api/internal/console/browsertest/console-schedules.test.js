@@ -105,20 +105,17 @@ test("an edit keeps hidden values and the fields without a control", async (t) =
   assert.equal((await receiver.next()).headers.authorization, "Bearer first");
 
   await follow(link(page, "Edit"));
+  await field(page, "Target URL").fill("http://127.0.0.1:1/sync2");
+  await button(page, "Save").click();
+  await seeError(page, "Headers", "give the real value");
   await field(page, "Target URL").fill(`${receiver.url}/sync2`);
-  await button(page, "Save").click();
-  await seeError(page, "Headers", "The value of Authorization is hidden");
-  await field(page, "Headers").fill("Authorization: Bearer second\nX-Tenant: 7");
-  await button(page, "Save").click();
-  await seeError(page, "Other options", "The value of Cookie is hidden");
   await screenshot(page, "schedule-edit");
-  await field(page, "Other options").fill((await field(page, "Other options").inputValue()).replace("***", "id=2"));
   await button(page, "Save").click();
   await see(page, "The schedule is saved");
   assert.equal((await stored()).replace(/\s/g, ""), before.replace('/sync"', '/sync2"').replace(/\s/g, ""));
   await button(page, "Run now").click();
   const { headers, body } = await receiver.next();
-  assert.deepEqual([headers.authorization, body], ["Bearer second", "a\r\nb"]);
+  assert.deepEqual([headers.authorization, body], ["Bearer first", "a\r\nb"]);
 
   // Skipped and missed runs would take minutes to happen.
   const json = await server.api("GET", "/v1/schedules/sync?include=payload");

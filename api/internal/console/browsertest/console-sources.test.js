@@ -55,9 +55,17 @@ test("the operator finds a source's refused requests, retries and deletes them, 
   await server.api("POST", "/api/v1/app", { name: "Acme", uid: "acme" });
   await button(page, "Replay all").click();
   await see(page, "Replaying 2 requests");
+  await until("one refusal", async () => (await source()).refused === 1);
+  await button(page, "Delete all").click();
+  await see(page, "Delete 1 refused request");
+  await broker.publish("hooks", '{"request":{"target":"late"}}');
+  await until("a later refusal", async () => (await source()).refused === 2);
+  await button(page, "Delete them").click();
+  await see(page, "have changed meanwhile");
+  await button(page, "Keep them").click();
   await button(page, "Delete all").click();
   await button(page, "Delete them").click();
-  await see(page, "Deleted 1 request");
+  await see(page, "Deleted 2 requests");
   await see(page, "No refused requests");
 
   await broker.stop();

@@ -8,11 +8,11 @@ import { number } from "../shared/format.js";
 import { navigate, reload } from "../shared/router.js";
 import { table } from "../shared/table.js";
 import { time } from "../shared/time.js";
-import { badge, button, empty, pageHeader, toast } from "../shared/widgets.js";
+import { badge, button, empty, notice, pageHeader, toast } from "../shared/widgets.js";
 import { pager } from "./listing.js";
 import { nextStep } from "./next-step.js";
 import { toastSaved } from "./send-fields.js";
-import { href, loadAccounts, may, serverAPI } from "./session.js";
+import { href, loadAccounts, may, operatorAccountID, serverAPI } from "./session.js";
 import { keysCard, operatorTokens, showNewKey } from "./settings/keys.js";
 
 const accountPath = (account) => path`/accounts/${account.account_id}`;
@@ -127,7 +127,10 @@ async function remove(account) {
   }
   const deleted = await formDialog(
     { title: `Delete ${account.name}?`, submit: "Delete account", danger: true, onSubmit },
-    h("p", {}, "This deletes its keys, domains and deliveries, and cannot be undone."),
+    h("p", {}, "This deletes all its data: keys, domains, credentials, schedules, queues, deliveries, event types, ",
+      "and applications and inboxes with their endpoints and messages. Pending deliveries are never sent. It cannot be undone."),
+    account.account_id === operatorAccountID &&
+      notice("warn", "All operator tokens belong to this account. Colleagues and backups that use one lose their access."),
     input("Type the account's name to confirm", { name: "name", required: true }));
   if (!deleted) return;
   toast("The account is deleted.");

@@ -1,6 +1,6 @@
 // The named queues of an account.
 
-import { atField } from "../portal/fields.js";
+import { atField, changes } from "../portal/fields.js";
 import { path } from "../shared/api.js";
 import { formDialog } from "../shared/dialog.js";
 import { h } from "../shared/dom.js";
@@ -50,7 +50,7 @@ async function create() {
 /** @param {Queue} queue */
 function change({ name, parallelism }) {
   /** @param {Record<string, string>} values */
-  const onSubmit = (values) => api.patch(path`/queues/${name}`, { parallelism: Number(values.parallelism) });
+  const onSubmit = (values) => api.patch(path`/queues/${name}`, changes({ parallelism }, { parallelism: Number(values.parallelism) }));
   return formDialog({ title: `Change ${name}`, submit: "Save", onSubmit },
     parallelismField(parallelism),
     h("p", {}, "A lower value takes effect as the active deliveries finish."));
@@ -64,15 +64,18 @@ async function togglePause({ name, paused }) {
 
 /** @param {Queue} queue */
 async function remove({ name, lag }) {
+  const hasGrown = "The queue has received deliveries meanwhile. Close this dialog to see them.";
   /** @param {Record<string, string>} values */
-  const onSubmit = (values) => api.delete(path`/queues/${name}`, { cancel: "cancel" in values || null }).catch((error) => {
-    if (error.status !== 409) throw error;
-    throw new Error("The queue has received deliveries meanwhile. Close this dialog to see them.");
-  });
+  async function onSubmit(values) {
+    if ("cancel" in values && (await loadQueues()).some((queue) => queue.name === name && queue.lag > lag)) throw new Error(hasGrown);
+    return api.delete(path`/queues/${name}`, { cancel: "cancel" in values || null }).catch((error) => {
+      throw error.status === 409 ? new Error(hasGrown) : error;
+    });
+  }
   const deleted = await formDialog({ title: `Delete ${name}?`, submit: "Delete queue", dismiss: "Keep it", danger: true, onSubmit },
     h("p", {}, "Its finished deliveries stay. A later send or replay creates the queue again, with a parallelism of 1."),
     lag > 0 && checkbox(`Cancel its ${count(lag, "pending delivery", "pending deliveries")}`, {
-      name: "cancel", required: true, hint: "Only an empty queue can be deleted. This also cancels those that arrive meanwhile.",
+      name: "cancel", required: true, hint: "Only an empty queue can be deleted.",
     }));
   if (!deleted) return;
   toast(`Deleted ${name}${deleted.canceled > 0 ? `, and canceled ${count(deleted.canceled, "delivery", "deliveries")}` : ""}.`);

@@ -98,8 +98,19 @@ async function retry(name) {
 
 /** @param {string} name */
 async function purge(name) {
-  const onSubmit = () => serverAPI.delete(path`/sources/${name}/refused`);
-  const result = await formDialog({ title: `Delete all refused requests of ${name}?`, submit: "Delete them", dismiss: "Keep them", danger: true, onSubmit },
+  const route = path`/sources/${name}/refused`;
+  /** @returns {Promise<RefusalPage>} */
+  const load = () => serverAPI.get(route, { limit: 100 });
+  const counted = await load();
+  async function onSubmit() {
+    const hasChanged = JSON.stringify(await load()) !== JSON.stringify(counted);
+    if (hasChanged) throw new Error("The refused requests have changed meanwhile. Close this dialog to see them.");
+    return serverAPI.delete(route);
+  }
+  const title = counted.next_cursor
+    ? `Delete all refused requests of ${name}, which are more than ${counted.data.length}?`
+    : `Delete ${count(counted.data.length, "refused request")} of ${name}?`;
+  const result = await formDialog({ title, submit: "Delete them", dismiss: "Keep them", danger: true, onSubmit },
     h("p", {}, "They will never be sent, and cannot be restored."));
   if (result) toast(`Deleted ${count(result.count, "request")}.`);
 }

@@ -1,6 +1,6 @@
 // Creates, changes and deletes a customer.
 
-import { changes, metadataField, readJSON, withLabels } from "../../portal/fields.js";
+import { changes, metadataField, readStrings, withLabels } from "../../portal/fields.js";
 import { path } from "../../shared/api.js";
 import { formDialog } from "../../shared/dialog.js";
 import { h } from "../../shared/dom.js";
@@ -24,7 +24,7 @@ function customerDialog({ title, submit, save }, customer) {
     name: values.name,
     uid: values.uid.trim() || null,
     throttleRate: Number(values.throttleRate) || null,
-    metadata: readJSON(labels.metadata, values.metadata),
+    metadata: readStrings("metadata", values.metadata),
   }).catch(withLabels(labels));
   return formDialog({ title, submit, onSubmit },
     input(labels.name, {

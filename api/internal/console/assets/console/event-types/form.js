@@ -4,7 +4,8 @@ import { changes, jsonField, readJSON, readNames, withLabels } from "../../porta
 import { path } from "../../shared/api.js";
 import { formDialog } from "../../shared/dialog.js";
 import { h } from "../../shared/dom.js";
-import { checkbox, input, textarea } from "../../shared/form.js";
+import { conflictCheck } from "../../shared/edits.js";
+import { checkbox, FieldError, input, textarea } from "../../shared/form.js";
 import { count } from "../../shared/format.js";
 import { navigate, reload } from "../../shared/router.js";
 import { toast } from "../../shared/widgets.js";
@@ -96,20 +97,35 @@ function typeDialog({ title, submit, save }, type) {
     }));
 }
 
+/**
+ * Creates an event type. The API would replace an archived one of the same name.
+ * @param {Record<string, unknown>} fields
+ */
+async function create(fields) {
+  const old = await fanOut.get(path`/event-type/${fields.name}`).catch((error) => {
+    if (error.status !== 404 && error.status !== 422) throw error;
+  });
+  if (old?.archived) throw new FieldError("name", "An archived event type has this name. Restore that one, or choose another name.");
+  return fanOut.post("/event-type", fields);
+}
+
 /** Asks for a new event type, and opens it. */
 export async function createEventType() {
-  const created = await typeDialog(
-    { title: "Create an event type", submit: "Create", save: (fields) => fanOut.post("/event-type", fields) }, {});
+  const created = await typeDialog({ title: "Create an event type", submit: "Create", save: create }, {});
   if (created) await navigate(href(path`/event-types/${created.name}`));
 }
 
 /** @param {EventType} type */
 export async function editEventType(type) {
-  const saved = await typeDialog({
-    title: `Edit ${type.name}`,
-    submit: "Save",
-    save: (fields) => fanOut.patch(path`/event-type/${type.name}`, changes(type, fields)),
-  }, type);
+  const route = path`/event-type/${type.name}`;
+  const checkSchemas = conflictCheck(type.schemas, async () => (await fanOut.get(route)).schemas);
+  /** @param {Record<string, unknown>} fields */
+  async function save(fields) {
+    const changed = changes(type, fields);
+    if ("schemas" in changed) await checkSchemas(); // the API replaces all versions together
+    return fanOut.patch(route, changed);
+  }
+  const saved = await typeDialog({ title: `Edit ${type.name}`, submit: "Save", save }, type);
   if (!saved) return;
   await reload();
   toast("The event type is saved.");

@@ -66,7 +66,14 @@ export async function importEventTypes() {
   const outcome = h("div", { class: "stack tight", role: "status" });
   /** @type {Request | null} The request whose preview is shown. */
   let previewed = null;
+  let shown = ""; // the result in that preview, as JSON
   let latest = 0;
+
+  /** @param {Result} result */
+  function show(result) {
+    shown = JSON.stringify(result);
+    fill(outcome, preview(result));
+  }
 
   /** @param {{target: {form: HTMLFormElement}}} event */
   async function onchange({ target: { form } }) {
@@ -81,7 +88,7 @@ export async function importEventTypes() {
       const result = await send(request, true);
       if (turn !== latest) return;
       previewed = request;
-      fill(outcome, preview(result));
+      show(result);
     } catch (error) {
       if (turn === latest) fill(outcome, notice("bad", /** @type {Error} */ (error).message));
     }
@@ -94,9 +101,12 @@ export async function importEventTypes() {
     onchange(event);
   }
 
-  function onSubmit() {
+  async function onSubmit() {
     if (!previewed) throw new Error("Nothing is imported until a preview shows what would change.");
-    return send(previewed, false);
+    const [request, confirmed] = [previewed, shown];
+    show(await send(request, true));
+    if (shown !== confirmed) throw new Error("Nothing was imported, because the catalog has changed. Check the new preview.");
+    return send(request, false);
   }
 
   /** @type {Result | undefined} */

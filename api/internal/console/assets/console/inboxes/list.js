@@ -4,6 +4,7 @@ import { atField } from "../../portal/fields.js";
 import { path } from "../../shared/api.js";
 import { failureNotice, loadConditions } from "../../shared/conditions.js";
 import { h } from "../../shared/dom.js";
+import { guardEdits } from "../../shared/edits.js";
 import { form, input, onlyIf, submitButton } from "../../shared/form.js";
 import { live } from "../../shared/live.js";
 import { navigate } from "../../shared/router.js";
@@ -79,7 +80,7 @@ export async function newInboxView() {
     description: "The next page has its URL, and asks for the provider's secret.",
   });
   if (!may("full")) return [header, empty("Your access does not allow this")];
-  return [header, form({ onSubmit: create, class: "card stack endpoint-form" },
+  return [header, guardEdits(form({ onSubmit: create, class: "card stack endpoint-form" },
     providerField(await loadProviders()),
     onlyIf(({ provider }) => provider === "custom", ruleFields()),
     input("Name", { name: "uid", required: true, autocapitalize: "off", placeholder: "stripe-live", hint: "Letters, digits, periods, hyphens and underscores." }),
@@ -87,5 +88,5 @@ export async function newInboxView() {
       name: "forwardTo", inputmode: "url", autocapitalize: "off", placeholder: "https://example.com/webhooks",
       hint: "Optional. Your handler's URL, which becomes the inbox's first endpoint. You can add others later, also to poll.",
     }),
-    h("div", { class: "row" }, submitButton("Add inbox"), h("a", { class: "button", href: href("/inboxes") }, "Cancel")))];
+    h("div", { class: "row" }, submitButton("Add inbox"), h("a", { class: "button", href: href("/inboxes") }, "Cancel"))))];
 }

@@ -1,15 +1,16 @@
 // Creates and changes a schedule.
 //
 // The API replaces a send as a whole. So the form holds every field of it, those without a control
-// of their own as JSON, and saves the send only if it was edited.
+// of their own as JSON, and applies its edits to the send as that is stored at the time.
 
 import { atField, jsonField, readObject } from "../../portal/fields.js";
 import { path } from "../../shared/api.js";
 import { h } from "../../shared/dom.js";
+import { guardEdits } from "../../shared/edits.js";
 import { checkbox, FieldError, form, input, select, submitButton, textarea } from "../../shared/form.js";
 import { navigate } from "../../shared/router.js";
 import { card, empty, pageHeader } from "../../shared/widgets.js";
-import { headersField, isHidden, readHeaders, refuseHiddenHeaders, refuseHiddenURL, toastSaved } from "../send-fields.js";
+import { headersField, isHidden, readHeaders, refuseHiddenURL, toastSaved } from "../send-fields.js";
 import { api, exactAPI, href, may, session } from "../session.js";
 import { timesFields } from "./times-form.js";
 
@@ -46,7 +47,7 @@ function sendFields(send) {
       input("Queue", { name: "queue", value: send.queue, placeholder: "none", autocapitalize: "off" }),
       input("Credential", { name: "credential", value: send.credential, placeholder: "none", autocapitalize: "off" })),
     headersField("Headers", send.headers, Object.values(send.headers ?? {}).some(isHidden)
-      ? "*** hides a credential. It stays unless you edit the send; then you must enter it again."
+      ? "*** hides a credential. It stays, but for another host you must enter it again."
       : "One on each line."),
     textarea("Body", { name: "body", value: send.body, rows: 4, hint: send.body_encoding && "In base64, because it is binary." }),
     checkbox("Sign each request", { name: "sign", checked: send.sign }),
@@ -74,20 +75,43 @@ function readOptions(text) {
 /**
  * Returns the send of a form, or throws a FieldError.
  * @param {Values} values
- * @param {string} body
  */
-function readSend(values, body) {
+function readSend(values) {
   const [target, headers, options] = [values.target.trim(), readHeaders(values.headers), readOptions(values.options)];
-  refuseHiddenURL("target", target);
-  refuseHiddenHeaders("headers", headers);
-  for (const callback of [options.callback, options.failure_callback]) {
-    refuseHiddenURL("options", callback?.target);
-    refuseHiddenHeaders("options", callback?.headers);
-  }
   const [queue, credential] = [values.queue, values.credential].map((name) => name.trim() || undefined);
   const delivery = { ...options.delivery, ...(values.timeout && { timeout_ms: Math.round(Number(values.timeout) * 1000) }) };
-  return { ...options, delivery, target, method: values.method, headers, body, queue, credential, sign: "sign" in values };
+  return { ...options, delivery, target, method: values.method, headers, body: values.body, queue, credential, sign: "sign" in values };
 }
+
+/**
+ * Throws a FieldError if a URL of a send has a placeholder, and otherwise returns the send.
+ * @param {Record<string, any>} send
+ */
+function withRealURLs(send) {
+  refuseHiddenURL("target", send.target);
+  for (const callback of [send.callback, send.failure_callback]) refuseHiddenURL("options", callback?.target);
+  return send;
+}
+
+/**
+ * Returns the stored value, with the members that differ between the initial and the edited one.
+ * @param {any} stored
+ * @param {any} initial
+ * @param {any} edited
+ * @returns {any}
+ */
+function applyEdits(stored, initial, edited) {
+  if (JSON.stringify(initial) === JSON.stringify(edited)) return stored;
+  if (![stored, initial, edited].every((value) => value?.constructor === Object)) return edited;
+  const names = Object.keys({ ...stored, ...edited });
+  return Object.fromEntries(names.map((name) => [name, applyEdits(stored[name], initial[name], edited[name])]));
+}
+
+/**
+ * @param {string} id
+ * @returns {Promise<Schedule>}
+ */
+const loadSchedule = (id) => exactAPI.get(path`/schedules/${id}`, { include: session.payloads ? "payload" : null });
 
 /** @param {Values} values */
 function readSettings(values) {
@@ -98,7 +122,7 @@ function readSettings(values) {
 /** @param {Values} values */
 async function create(values) {
   const id = values.id.trim();
-  const request = { ...readSettings(values), send: readSend(values, values.body) };
+  const request = { ...readSettings(values), send: withRealURLs(readSend(values)) };
   if (!id) return api.post("/schedules", request);
   const route = path`/schedules/${id}`;
   const existing = await api.get(route).catch((error) => {
@@ -114,16 +138,17 @@ async function create(values) {
  * @param {Values} values
  * @param {Values} initial
  */
-function change({ id, send }, values, initial) {
+async function change({ id }, values, initial) {
   /** @param {string[]} names */
   const edited = (...names) => names.some((name) => values[name] !== initial[name]);
   const { description, cron, timezone, skip_if_pending } = readSettings(values);
+  const send = edited(...sendNames, "timeout", "options") &&
+    withRealURLs(applyEdits((await loadSchedule(id)).send, readSend(initial), readSend(values)));
   return api.patch(path`/schedules/${id}`, {
     ...(edited("description") && { description }),
     ...(edited("cron", "timezone") && { cron, timezone }),
     ...(edited("skip_if_pending") && { skip_if_pending }),
-    // A text area changes line endings, so an unedited body is taken from the schedule.
-    ...(edited(...sendNames, "timeout", "options") && { send: readSend(values, edited("body") ? values.body : send.body) }),
+    ...(send && { send }),
   });
 }
 
@@ -152,7 +177,7 @@ async function scheduleForm(schedule) {
   }
   const times = await timesFields(schedule ?? { cron: "0 9 * * *", timezone: Intl.DateTimeFormat().resolvedOptions().timeZone });
   const fixed = schedule && whyFixed(schedule);
-  const element = /** @type {HTMLFormElement} */ (form({ onSubmit },
+  const element = guardEdits(form({ onSubmit },
     h("div", { class: "card columns" },
       !schedule && input("ID", {
         name: "id", autocapitalize: "off", hint: "Optional, such as nightly-report. It cannot be changed later.",
@@ -177,5 +202,5 @@ export const newScheduleView = () => scheduleForm();
 
 /** @type {import("../../shared/router.js").View} */
 export async function editScheduleView({ params }) {
-  return scheduleForm(await exactAPI.get(path`/schedules/${params.id}`, { include: session.payloads ? "payload" : null }));
+  return scheduleForm(await loadSchedule(params.id));
 }

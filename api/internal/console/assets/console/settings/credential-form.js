@@ -5,6 +5,7 @@ import { readTLS, tlsFields } from "../../portal/advanced/tls.js";
 import { atField, readNames } from "../../portal/fields.js";
 import { path } from "../../shared/api.js";
 import { h } from "../../shared/dom.js";
+import { conflictCheck, guardEdits } from "../../shared/edits.js";
 import { checkbox, FieldError, form, input, onlyIf, submitButton } from "../../shared/form.js";
 import { navigate } from "../../shared/router.js";
 import { card, empty, pageHeader, toast } from "../../shared/widgets.js";
@@ -36,6 +37,7 @@ function credentialForm(old) {
     back, description: old && "Every change needs its secrets again. Pending deliveries use the new ones from their next attempt.",
   });
   if (!may("full")) return [header, empty("Your key cannot change credentials", "That needs the scope full.")];
+  const check = old && conflictCheck(old, () => loadCredential(old.name));
 
   /** @param {Values} values */
   async function onSubmit(values) {
@@ -43,13 +45,14 @@ function credentialForm(old) {
     if (!old) await refuseExisting(name);
     const [oauth, mtls] = ["with_oauth" in values ? readOAuth(values) : undefined, readTLS(values)];
     if (!oauth && !mtls) throw new FieldError("with_oauth", "Choose OAuth2, a client certificate or a CA.");
+    await check?.();
     await api.put(path`/credentials/${name}`, { origins: readNames(values.origins), oauth, mtls })
       .catch(atField((field) => (field === "target" ? "oauth.token_url" : field in values ? field : undefined)));
     await navigate(href(credentialsRoute + path`/${name}`), { replace: true });
     toast("The credential is saved.");
   }
 
-  return [header, form({ onSubmit },
+  return [header, guardEdits(form({ onSubmit },
     h("div", { class: "card columns" },
       !old && input("Name", { name: "name", required: true, autocapitalize: "off", hint: "Such as erp. It cannot be changed later." }),
       input("Origins", {
@@ -61,7 +64,7 @@ function credentialForm(old) {
         checkbox("Send an access token", { name: "with_oauth", checked: Boolean(old?.oauth) }),
         onlyIf((values) => "with_oauth" in values, oauthFields(old?.oauth))),
       card({ title: "Mutual TLS" }, tlsFields(old?.mtls))),
-    h("div", { class: "row" }, submitButton("Save"), h("a", { class: "button", href: back.href }, "Cancel")))];
+    h("div", { class: "row" }, submitButton("Save"), h("a", { class: "button", href: back.href }, "Cancel"))))];
 }
 
 /** @type {import("../../shared/router.js").View} */

@@ -4,6 +4,7 @@ import { secretField } from "../../portal/advanced/oauth.js";
 import { removeButton } from "../../portal/advanced/setting.js";
 import { atField } from "../../portal/fields.js";
 import { h } from "../../shared/dom.js";
+import { conflictCheck, guardEdits } from "../../shared/edits.js";
 import { form, input, onlyIf, select, submitButton } from "../../shared/form.js";
 import { navigate } from "../../shared/router.js";
 import { time } from "../../shared/time.js";
@@ -131,18 +132,20 @@ export async function formatView() {
   const header = pageHeader("Signature format", { back, description: "It applies to all endpoints and signed sends, from their next attempt." });
   if (!may("full")) return [header, empty("Your key cannot change the signature format", "That needs the scope full.")];
   const old = await loadFormat();
+  const check = conflictCheck(old, loadFormat);
 
   /** @param {Values} values */
   async function onSubmit(values) {
+    await check();
     await api.put(route, readFormat(values)).catch(atField((name) => name.split(".")[0]));
     await navigate(back.href, { replace: true });
     toast("The signature format is saved.");
   }
 
-  return [header, form({ onSubmit, class: "stack endpoint-form" },
+  return [header, guardEdits(form({ onSubmit, class: "stack endpoint-form" },
     h("div", { class: "card stack" },
       select("Format", { name: "preset", value: old && "", options: presets }),
       onlyIf(({ preset }) => !preset, ownFields(old))),
     h("div", { class: "card stack" }, secretFields(old)),
-    h("div", { class: "row" }, submitButton("Save"), h("a", { class: "button", href: back.href }, "Cancel")))];
+    h("div", { class: "row" }, submitButton("Save"), h("a", { class: "button", href: back.href }, "Cancel"))))];
 }
