@@ -61,13 +61,13 @@ test("a filtered list follows a receiver that has moved, after a count", async (
   const other = await account.send("queued", `${old.url}/v1/orders`, LATER);
   await account.send("rejected", `${old.url}/v1/410`, { labels: ["eu"] });
   const page = await openConsole(t, server, account.key, "/deliveries?label=eu");
-  await follow(link(page, "Change in bulk"));
+  await follow(link(page, "Change or cancel in bulk"));
   await field(page, "Old URL begins with").fill(`${old.url}/v1`);
   await field(page, "New URL begins with").fill("nowhere");
   await button(page, "Count first").click();
   await page.locator("[name=to][aria-invalid]").waitFor();
   await field(page, "New URL begins with").fill(`${moved.url}/v2`);
-  await field(page, "Attempt them now").check();
+  await field(page, "Next attempt").selectOption("Now");
   await button(page, "Count first").click();
   await button(page, "Change 3 deliveries").waitFor();
   await field(page, "Include dead letters").check();
@@ -88,7 +88,7 @@ test("a filtered list follows a receiver that has moved, after a count", async (
   // A list of dead letters must not reach the pending ones.
   await account.send("rejected", `${old.url}/v1/410`);
   await page.goto("/console/deliveries/change?status=dead");
-  await field(page, "Attempt them now").check();
+  await field(page, "Next attempt").selectOption("Now");
   await button(page, "Count first").click();
   await button(page, "Change 1 delivery").waitFor();
 });

@@ -257,7 +257,7 @@ test("a bulk replay has a dry count, a rate and progress, and can be canceled", 
   await see(page, `${job.remaining} dead letters will be replayed`);
   await field(page, "Deliveries per second").fill("5000");
   await button(page, "Start replay").click();
-  await see(rows(page, "Jobs"), "Done");
+  await see(rows(page, "Jobs").first(), /^Delivered$/);
   await page.clock.runFor(4000);
   await seeRows(page, "Failures", 2);
   assert.equal((await account.api("GET", `/v1/deliveries/${other}`)).status, "rejected");

@@ -30,7 +30,7 @@ await until("an attempt", async () => (await fanOut("GET", `/app/acme/attempt/ms
 await fanOut("POST", "/app/acme/endpoint", { url, uid: "off", disabled: true, restricted: true });
 
 const pages = [
-  "/deliveries", `/deliveries/${pending}`, `/deliveries/${dead}`, "/failures", "/destinations",
+  "/deliveries", `/deliveries/${pending}`, `/deliveries/${dead}`, "/failures", "/jobs", "/destinations",
   `/destinations/detail?name=${url}`, "/settings", "/audit", "/search?q=o", "/apps?filter=ac",
   "/schedules", "/schedules/report", "/queues",
   "/event-types", "/event-types/order.paid",

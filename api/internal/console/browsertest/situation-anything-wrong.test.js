@@ -58,7 +58,7 @@ test("the operator finds the failures of all accounts, and replays them", async 
   await step(() => button(rows(page, "Failures").filter({ hasText: "Bank" }), "Replay").click());
   await see(page, "2 dead letters will be replayed");
   await step(() => button(page, "Start replay").click());
-  await see(rows(page, "Jobs").filter({ hasText: "Bank" }), "Done");
+  await see(rows(page, "Jobs").filter({ hasText: "Bank" }), "2 of 2 delivered");
   await until("the replay", async () => (await bank.api("GET", "/v1/deliveries?status=delivered")).data.length === 5);
   assert.equal((await shop.api("GET", "/v1/dead-letters")).data.length, 1);
 });

@@ -78,11 +78,11 @@ const actorTypes = { ...subjects, api_key: "API key", anonymous: "Open sign-up",
 const fieldNames = { oauth: "OAuth2", mtls: "mutual TLS", skip_failed: "skips failed messages" };
 
 /**
- * Names an actor in a few words.
+ * Names an actor or a key in a few words. One without a name has the end of its id.
  * @param {Name} actor
  */
-export function actorName({ type, name }) {
-  return name ?? actorTypes[type] ?? type;
+export function actorName({ type, id, name }) {
+  return name || [actorTypes[type] ?? type, id?.slice(-6)].filter(Boolean).join(" ");
 }
 
 /** @type {Record<string, string>} The actions that their subject and verb do not describe. */
@@ -119,7 +119,7 @@ function pageOf({ action, object: { type, id }, application_id: app, application
     queue: ["/queues", { name: id }],
     schedule: [path`/schedules/${id}`],
     delivery: action === "delivery.purged" ? undefined : [path`/deliveries/${id}`],
-    job: ["/failures"],
+    job: ["/jobs", { filter: id }],
     source: [path`/sources/${id}`],
     domain: ["/settings"],
     signature_format: ["/settings"],
@@ -141,7 +141,8 @@ function shortID(id) {
 
 /** @param {Entry} entry */
 function objectCell(entry) {
-  const { object: { id, name }, application_id: app, application, account_id } = entry;
+  const { object: { type, id }, application_id: app, application, account_id } = entry;
+  const name = type === "key" || type === "operator_token" ? actorName(entry.object) : entry.object.name;
   /** @type {(text: import("../shared/dom.js").Child, page: [string, object?]) => HTMLElement} */
   const link = (text, [route, query]) => h("a", {
     href: href(route, session.role === "operator" ? { ...query, account_id } : query),
@@ -156,9 +157,8 @@ function objectCell(entry) {
 
 /** @param {Entry} entry */
 function actorCell({ actor, address }) {
-  const text = actor.name ? shorten(actor.name) : [actorName(actor), actor.id && ` ${actor.id.slice(-6)}`];
   return [
-    h("a", { href: href("/audit", { actor: actor.id ?? actor.type }), title: actor.id }, text),
+    h("a", { href: href("/audit", { actor: actor.id ?? actor.type }), title: actor.id }, shorten(actorName(actor))),
     h("small", {}, address),
   ];
 }

@@ -1,17 +1,18 @@
-// Changes the deliveries that match a filter: first a count, then a job.
+// Changes or cancels the deliveries that match a filter: first a count, then a job.
 
 import { atField, readNames } from "../portal/fields.js";
 import { fill, h } from "../shared/dom.js";
-import { checkbox, FieldError, form, input, submitButton } from "../shared/form.js";
+import { checkbox, FieldError, form, input, onlyIf, select, submitButton } from "../shared/form.js";
 import { count, duration, number } from "../shared/format.js";
 import { live } from "../shared/live.js";
+import { timeField } from "../shared/range.js";
 import { button, card, empty, facts, notice, pageHeader, toast } from "../shared/widgets.js";
 import { describeFilter, readFilter } from "./filters.js";
-import { jobLoader, jobsCard } from "./jobs.js";
+import { cancelDialog, jobLoader, jobsCard } from "./jobs.js";
 import { headersField, readHeaders, refuseHiddenHeaders } from "./send-fields.js";
 import { api, href, may, session } from "./session.js";
 
-/** @typedef {{matched: number, skipped: number, skip_reason?: string, warnings?: string[]}} Count */
+/** @typedef {{matched: number, as_of: string, skipped: number, skip_reason?: string, warnings?: string[]}} Count */
 
 const defaultRate = 50;
 
@@ -32,11 +33,17 @@ const jobStatuses = {
  */
 export const canChangeInBulk = ({ status = "" }) => may("support") && Object.hasOwn(jobStatuses, status);
 
+/**
+ * Reports whether the session can cancel any deliveries of a list.
+ * @param {Record<string, string>} query
+ */
+export const canCancelInBulk = ({ status = "" }) => may("full") && ["", "pending", "queued", "retrying"].includes(status);
+
 /** @param {number} n */
 const deliveries = (n) => count(n, "delivery", "deliveries");
 
 /** @param {Record<string, string>} values */
-function readChange({ from = "", to = "", headers = "", removed = "", now, replay }) {
+function readChange({ from = "", to = "", headers = "", removed = "", when, not_before, replay }) {
   const prefix = { from: from.trim(), to: to.trim() };
   if (!prefix.from !== !prefix.to) throw new FieldError(prefix.from ? "to" : "from", "Enter both URLs, or neither.");
   const set = readHeaders(headers);
@@ -45,7 +52,8 @@ function readChange({ from = "", to = "", headers = "", removed = "", now, repla
   const change = {
     ...(prefix.from && { replace_prefix: prefix }),
     ...(Object.keys(changed).length > 0 && { headers: changed }),
-    ...(now && { delay_ms: 0 }),
+    ...(when === "now" && { delay_ms: 0 }),
+    ...(when === "at" && { not_before }),
   };
   if (Object.keys(change).length === 0) throw new Error("Choose what to change first.");
   return { ...change, replay: Boolean(replay) };
@@ -68,6 +76,14 @@ function receiverFields() {
         name: "removed", hint: "Names, with commas. Authorization and Cookie do not follow to another host: set or remove them.",
       })),
   ];
+}
+
+/** @param {string} value */
+function timeFields(value) {
+  const options = [["", "Unchanged"], ["now", "Now"], ["at", "At a chosen time"]];
+  return h("div", { class: "columns" },
+    select("Next attempt", { name: "when", value, options, hint: "Also for deliveries that were sent with a delay." }),
+    onlyIf(({ when }) => when === "at", timeField("Your local time", { name: "not_before", required: true })));
 }
 
 /**
@@ -113,6 +129,20 @@ export async function bulkChangeView({ query, signal }) {
     fill(result);
   }
 
+  /** @param {string} text */
+  async function showJob(text) {
+    toast(text);
+    await jobs.refresh();
+    jobs.element.tabIndex = -1;
+    jobs.element.focus();
+  }
+
+  async function cancel() {
+    if (!(await cancelDialog({ ...shown, status: jobStatuses[status][0] }))) return;
+    discardCount();
+    await showJob("The cancellation has started.");
+  }
+
   /** @param {Record<string, string>} values */
   async function onSubmit(values) {
     discardCount();
@@ -123,12 +153,9 @@ export async function bulkChangeView({ query, signal }) {
       .catch(atField((name) => name.replace(/^replace_prefix\.?|\..*/, "") || "to"));
     async function start() {
       discardCount();
-      const statuses = jobStatuses[status].filter((_, i) => counts[i].matched > counts[i].skipped);
-      for (const one of statuses) await post(one, { rate_per_second: Math.ceil(rate / statuses.length) });
-      toast("The change has started.");
-      await jobs.refresh();
-      jobs.element.tabIndex = -1;
-      jobs.element.focus();
+      const parts = counts.map((n, i) => ({ ...n, status: jobStatuses[status][i] })).filter((n) => n.matched > n.skipped);
+      for (const part of parts) await post(part.status, { as_of: part.as_of, rate_per_second: Math.ceil(rate / parts.length) });
+      await showJob("The change has started.");
     }
     if (edit !== edits) return;
     fill(result, summary(counts, rate, start));
@@ -136,21 +163,20 @@ export async function bulkChangeView({ query, signal }) {
   }
 
   const conditions = describeFilter(shown);
+  const actions = canCancelInBulk(query) && button("Cancel these deliveries", cancel, { class: "danger" });
   return [
     header,
     form({ onSubmit, oninput: discardCount },
-      card({ title: "Which deliveries", description: !status && conditions.length > 0 && "The pending ones that match:" },
+      card({ title: "Which deliveries", description: !status && conditions.length > 0 && "The pending ones that match:", actions },
         conditions.length > 0 ? facts(conditions) : h("p", {}, "All pending deliveries of this account. To choose fewer, filter the list first."),
         onlyDead && [h("p", {}, "They are replayed with the change."), h("input", { type: "hidden", name: "replay", value: "on" })],
         !status && checkbox("Include dead letters", { name: "replay", hint: "They are replayed with the change." })),
       card({ title: "What changes", description: mayMove && "A new URL or header skips the messages of applications: edit their endpoints instead." },
         mayMove && receiverFields(),
-        checkbox("Attempt them now", {
-          name: "now", checked: !mayMove, hint: "Also those that were sent with a delay. Otherwise each keeps its time.",
-        }),
+        timeFields(mayMove ? "" : "now"),
         h("div", { class: "short" }, input("Deliveries per second", {
           name: "rate", type: "number", min: 1, max: 1_000_000, value: defaultRate, required: true,
-          hint: "Choose a rate that the receiver can handle.",
+          hint: "Choose a rate that the receiver can handle. It does not apply at a chosen time, when all are due together.",
         }))),
       h("div", { class: "row" }, submitButton("Count first", ""), h("small", {}, "Counting changes nothing.")),
       result),

@@ -34,7 +34,8 @@ const save = ({ queue_id: id }, fields) => api.patch(path`/deliveries/${id}`, fi
 async function runNow({ queue_id: id, status }) {
   const due = await api.post(path`/deliveries/${id}/run`, { keep_retries: status === "retrying" });
   const isHeld = ["paused", "queue", "order", "rate", "suspended", "copy"].includes(due.waiting_for);
-  toast(isHeld ? `The delivery is due, but still waits. ${waitingReason(due)}` : "The delivery is due now.");
+  if (isHeld) toast(`The delivery is due, but still waits. ${waitingReason(due)}`, "warn");
+  else toast("The delivery is due now.");
 }
 
 /** @param {Pending} delivery */

@@ -6,7 +6,7 @@ import { h } from "../shared/dom.js";
 import { table } from "../shared/table.js";
 import { fromNow, time } from "../shared/time.js";
 import { breakableURL, empty, idText, notice, pageHeader } from "../shared/widgets.js";
-import { canChangeInBulk } from "./bulk-change.js";
+import { canCancelInBulk, canChangeInBulk } from "./bulk-change.js";
 import { deliveryView } from "./delivery.js";
 import { filterForm, readFilter } from "./filters.js";
 import { liveList, pager, shorten } from "./listing.js";
@@ -58,8 +58,8 @@ export async function deliveriesView({ query, signal }) {
       description: query.cursor ? "Older deliveries, newest first." : "Newest first.",
       actions: [
         list.toggle,
-        canChangeInBulk(query) &&
-          h("a", { class: "button", href: href("/deliveries/change", { ...query, cursor: null }) }, "Change in bulk"),
+        canChangeInBulk(query) && h("a", { class: "button", href: href("/deliveries/change", { ...query, cursor: null }) },
+          canCancelInBulk(query) ? "Change or cancel in bulk" : "Change in bulk"),
       ],
     }),
     filterForm("/deliveries", query, ["target_contains", "status"], moreFilters),

@@ -18,6 +18,7 @@ const pages = [
   ["/event-types", "fan-out.md#import-event-types-from-openapi"],
   ["/inboxes", "receiving.md"],
   ["/failures", "dead-letters.md"],
+  ["/jobs", "dead-letters.md#watch-or-stop-a-job"],
   ["/destinations", "destinations.md"],
   ["/sources", "sources.md"],
   ["/audit", "audit.md"],

@@ -1,4 +1,4 @@
-// Bulk jobs: starting a replay, a retry or a purge, and following and canceling any job.
+// Bulk jobs: starting a replay, a retry, a purge or a cancellation, and following and canceling any job.
 
 import { path } from "../shared/api.js";
 import { formDialog } from "../shared/dialog.js";
@@ -10,7 +10,7 @@ import { time } from "../shared/time.js";
 import { badge, button, card, facts, idText, notice, toast } from "../shared/widgets.js";
 import { describeFilter } from "./filters.js";
 import { customerLink, endpointLink, hrefIn } from "./names.js";
-import { apiOf, may } from "./session.js";
+import { api, apiOf, href, may } from "./session.js";
 
 const defaultRate = 50;
 const recentJobs = 5;
@@ -23,7 +23,6 @@ const messageReplays = {
 };
 const states = {
   running: ["info", "Running"],
-  done: ["good", "Done"],
   canceled: ["neutral", "Canceled"],
 };
 
@@ -38,9 +37,9 @@ function groupFacts({ filter, customer, account_name: account }) {
 /** Counts the dead letters of a group of failures, and asks whether to delete them. Resolves to true if started. */
 export async function purgeDialog(group) {
   const purge = (options) => apiOf(group).delete("/dead-letters", { ...group.filter, ...options });
-  const { matched } = await purge({ dry_run: true });
+  const { matched, as_of } = await purge({ dry_run: true });
   async function onSubmit() {
-    await purge();
+    await purge({ as_of });
     toast("The purge has started.");
   }
   return formDialog({ title: `Purge ${count(matched, "dead letter")}?`, submit: "Purge", dismiss: "Keep", danger: true, onSubmit },
@@ -48,12 +47,24 @@ export async function purgeDialog(group) {
     h("p", {}, "A purged delivery is deleted permanently, with its payload and attempts. Deliveries that wait for it continue."));
 }
 
+/** Counts the pending deliveries that match a filter, and asks whether to cancel them. Resolves to the job, if started. */
+export async function cancelDialog(filter) {
+  const cancel = (options) => api.post("/deliveries/cancel", { filter, ...options });
+  const { matched, as_of } = await cancel({ dry_run: true });
+  if (matched === 0) return toast("No pending delivery matches.", "warn");
+  const deliveries = count(matched, "pending delivery", "pending deliveries");
+  const onSubmit = () => cancel({ as_of });
+  return formDialog({ title: `Cancel ${deliveries}?`, submit: "Cancel them", dismiss: "Keep them", danger: true, onSubmit },
+    Object.values(filter).some(Boolean) ? groupFacts({ filter }) : notice("warn", "These are all pending deliveries of the account."),
+    h("p", {}, "No further attempt starts. An attempt in flight runs to its end, and later sends are left alone."));
+}
+
 /** Counts the dead letters of a group of failures, and asks for a rate. Resolves to true if started. */
 export function replayDialog(group) {
   const { filter } = group;
   const post = (options) => apiOf(group).post("/dead-letters/replay", { filter, ...options });
   const summary = h("div", { role: "status" }, notice("info", "Counting the dead letters…"));
-  let matched;
+  let matched, asOf;
   let rate = defaultRate;
 
   function showCount() {
@@ -68,12 +79,12 @@ export function replayDialog(group) {
   }
   async function onSubmit() {
     if (matched === undefined) throw new Error("The dead letters have not been counted yet.");
-    await post({ rate_per_second: rate });
+    await post({ rate_per_second: rate, as_of: asOf });
     toast("The replay has started.");
   }
 
   post({ dry_run: true }).then((result) => {
-    matched = result.matched;
+    ({ matched, as_of: asOf } = result);
     showCount();
   }, (error) => fill(summary, notice("bad", error.message)));
 
@@ -88,19 +99,20 @@ export function replayDialog(group) {
 
 /** Gives the retrying deliveries of a group of failures an additional attempt now. Resolves to true. */
 export async function retryNow(group) {
-  const api = apiOf(group);
-  const job = await api.post("/deliveries/change", { filter: { ...group.filter, status: "retrying" }, change: { keep_retries: true } });
+  const client = apiOf(group);
+  const job = await client.post("/deliveries/change", { filter: { ...group.filter, status: "retrying" }, change: { keep_retries: true } });
   toast("The deliveries are being retried now.");
-  toastResult(api, job).catch(() => {}); // the list of jobs has the result too
+  toastResult(client, job).catch(() => {}); // the list of jobs has the result too
   return true;
 }
 
 /** Says how the attempts of a job have ended, if they do so within some seconds. */
-async function toastResult(api, { job_id: id }) {
+async function toastResult(client, { job_id: id }) {
   for (let polls = 0; polls < 30; polls++) {
     await new Promise((resolve) => { setTimeout(resolve, 500); });
-    const job = await api.get(path`/jobs/${id}`);
-    if (job.status !== "running" && !job.attempts?.waiting) return job.attempts && toast(describeAttempts(job));
+    const job = await client.get(path`/jobs/${id}`);
+    if (job.status === "running" || job.attempts?.waiting) continue;
+    return job.attempts && toast(describeAttempts(job), job.attempts.delivered > 0 && !job.attempts.failed ? "good" : "warn");
   }
 }
 
@@ -127,8 +139,13 @@ function describeChange(change) {
   ].filter(([, value]) => value);
 }
 
+/** Names what a job does. */
+export function jobTitle({ kind, resend, deletes_queue: deletesQueue }) {
+  return deletesQueue ? "Deletion of a queue" : messageReplays[resend?.task] ?? kinds[kind] ?? kind;
+}
+
 function subject(job) {
-  const { kind, filter, resend, app_id: app, customer } = job;
+  const { filter, resend, app_id: app, customer } = job;
   const conditions = describeFilter(customer ? { ...filter, destination: null } : filter).filter(([, value]) => value);
   const link = (route, id) => h("a", { href: hrefIn(job, route) }, idText(id));
   if (app) conditions.unshift(["Application", link(path`/apps/${app}`, app)]);
@@ -141,25 +158,31 @@ function subject(job) {
   if (job.account_name) conditions.unshift(["Account", job.account_name]);
   const line = (pairs) => h("small", {}, pairs.map(([name, value], i) => [i > 0 && " · ", `${name}: `, value]));
   return [
-    h("strong", {}, job.deletes_queue ? "Deletion of a queue" : messageReplays[resend?.task] ?? kinds[kind] ?? kind),
+    h("strong", {}, jobTitle(job)),
     line(conditions),
     job.change && line(describeChange(job.change)),
   ];
 }
 
-function state({ status, resend, change, attempts }) {
-  if (status === "done" && change?.keep_retries) { // the job has only asked for the attempts
-    if (attempts?.failed > 0) return badge("warn", "Failed again");
-    if (attempts?.waiting > 0) return badge("info", "Attempting");
-    return attempts?.delivered > 0 ? badge("good", "Delivered") : badge("neutral", "Done");
-  }
-  if (resend?.queued) return badge("neutral", "Queued");
-  if (resend?.throttled) return badge("neutral", "Throttled");
-  return [badge(...states[status]), resend?.error && h("small", {}, `Because ${resend.error}.`)];
+/** Returns the tone and the name of a job that is done. A replay has only asked for attempts, so their results count. */
+function outcome({ kind, change, done, skipped, attempts }) {
+  if (attempts?.failed > 0) return ["warn", "Failed again"];
+  if (attempts?.waiting > 0) return ["info", "Attempting"];
+  if (skipped > 0) return ["warn", done > 0 ? "Partly done" : "Skipped"];
+  if (done > 0 && attempts?.delivered === done) return ["good", "Delivered"];
+  const asksForAttempts = kind === "replay" || kind === "resend" || change?.replay || change?.keep_retries;
+  return [asksForAttempts ? "neutral" : "good", "Done"];
 }
 
-function progress({ status, kind, matched, done, skipped, resend, attempts, rate_per_second: rate }) {
-  if (attempts && status !== "running") return h("small", {}, describeAttempts({ done, attempts }));
+function state(job) {
+  const { status, resend } = job;
+  if (resend?.queued) return badge("neutral", "Queued");
+  if (resend?.throttled) return badge("neutral", "Throttled");
+  return [badge(...(status === "done" ? outcome(job) : states[status])), resend?.error && h("small", {}, `Because ${resend.error}.`)];
+}
+
+function progress({ status, kind, matched, done, skipped, resend, change, attempts, rate_per_second: rate }) {
+  if (attempts && change?.keep_retries && status !== "running") return h("small", {}, describeAttempts({ done, attempts }));
   if (resend?.queued) return h("small", {}, "Waiting for the endpoint's earlier job");
   if (kind === "expunge") return h("small", {}, count(done, "message"));
   const counting = matched === null && status === "running";
@@ -169,6 +192,7 @@ function progress({ status, kind, matched, done, skipped, resend, attempts, rate
       counting ? "Counting…" : `${number(done)} of ${number(matched)}`,
       skipped > 0 && `, ${number(skipped)} skipped`,
       rate && `, at ${number(rate)}/s`),
+    attempts && done > 0 && h("small", {}, describeAttempts({ done, attempts })),
   ];
 }
 
@@ -186,45 +210,55 @@ async function findCustomer(job) {
   return hit && { application: hit.application, endpoint: hit };
 }
 
+/** Returns a function that adds its customer to a job, and looks each up only once. */
+export function customerFinder() {
+  const customers = new Map();
+  return async (job) => {
+    if (!customers.has(job.job_id)) customers.set(job.job_id, findCustomer(job));
+    return { ...job, customer: await customers.get(job.job_id) };
+  };
+}
+
 /**
  * Returns a function that loads the running and the most recent jobs of accounts, newest first.
- * Each job gets the fields of its account, and a recent one its customer, which is looked up once.
+ * Each job gets the fields of its account, and a recent one its customer.
  */
 export function jobLoader() {
-  const customers = new Map();
-  async function withCustomer(job, i) {
-    if (i < recentJobs && !customers.has(job.job_id)) customers.set(job.job_id, findCustomer(job));
-    return { ...job, customer: await customers.get(job.job_id) };
-  }
+  const withCustomer = customerFinder();
   return async (accounts) => {
     const lists = await Promise.all(accounts.map(async (account) =>
       (await apiOf(account).get("/jobs")).data.map((job) => ({ ...job, ...account }))));
     return Promise.all(lists.flat()
       .sort((a, b) => new Date(b.created_at) - new Date(a.created_at))
       .filter((job, i) => i < recentJobs || job.status === "running")
-      .map(withCustomer));
+      .map((job, i) => (i < recentJobs ? withCustomer(job) : job)));
   };
 }
 
 /** Shows jobs with their progress. */
-export function jobsCard(rows, refresh) {
+export function jobTable(rows, refresh) {
   const cancelButton = (job) => canCancel(job) && button("Cancel job", async () => {
     await apiOf(job).post(path`/jobs/${job.job_id}/cancel`);
     toast("The job is canceled. Its earlier changes stay.");
     await refresh();
   }, { class: "small danger" });
-  return rows.length > 0 && card(
-    { title: "Recent jobs", description: "A job continues if you close this page." },
-    table({
-      label: "Jobs",
-      rows,
-      key: (job) => job.job_id,
-      columns: [
-        { title: "Job", class: "wide", cell: subject },
-        { title: "Status", cell: state },
-        { title: "Progress", cell: progress },
-        { title: "Started", cell: (job) => time(job.created_at) },
-        { title: "Actions", class: "actions", cell: cancelButton },
-      ],
-    }));
+  return table({
+    label: "Jobs",
+    rows,
+    key: (job) => job.job_id,
+    columns: [
+      { title: "Job", class: "wide", cell: subject },
+      { title: "Status", cell: state },
+      { title: "Progress", cell: progress },
+      { title: "Started", cell: (job) => [time(job.created_at), h("small", {}, idText(job.job_id))] },
+      { title: "Actions", class: "actions", cell: cancelButton },
+    ],
+  });
+}
+
+/** Shows the jobs of a jobLoader, if there are any. */
+export function jobsCard(rows, refresh) {
+  const actions = h("a", { class: "button", href: href("/jobs") }, "Show all jobs");
+  return rows.length > 0 &&
+    card({ title: "Recent jobs", description: "A job continues if you close this page.", actions }, jobTable(rows, refresh));
 }

@@ -16,6 +16,7 @@ import { destinationsView, destinationView } from "./destinations.js";
 import { eventTypeRoutes } from "./event-types/event-types.js";
 import { failuresView } from "./failures.js";
 import { inboxRoutes } from "./inboxes/inbox.js";
+import { jobListView } from "./job-list.js";
 import { renderNavigation } from "./navigation.js";
 import { overviewView } from "./overview.js";
 import { queuesView } from "./queues.js";
@@ -48,6 +49,7 @@ function routes() {
     "/deliveries/change": needsAccount(bulkChangeView),
     "/deliveries/:id": needsAccount(deliveryView),
     "/failures": failuresView,
+    "/jobs": needsAccount(jobListView),
     "/destinations": destinationsView,
     "/destinations/detail": needsAccount(destinationView),
     "/schedules": needsAccount(schedulesView),

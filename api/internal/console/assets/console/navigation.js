@@ -22,6 +22,7 @@ const sections = [
   { group: "Customers", route: "/event-types", name: "Event types", oneAccount: true },
   { group: "Receive", route: "/inboxes", name: "Inboxes", oneAccount: true },
   { group: "Operate", route: "/failures", name: "Failures" },
+  { group: "Operate", route: "/jobs", name: "Jobs", oneAccount: true },
   { group: "Operate", route: "/destinations", name: "Destinations" },
   { group: "Operate", route: "/audit", name: "Audit" },
   { group: "Operate", route: "/settings", name: "Settings", oneAccount: true },
@@ -48,9 +49,13 @@ export function renderNavigation() {
       ],
       helpLink(session.role ? currentRoute() : ""),
       session.role && button("Sign out", signOut, { class: "small" })));
-  const menu = bar.querySelector("select");
-  if (menu) menu.value = session.account?.id ?? "";
+  showAccount();
   renderSections(false);
+}
+
+function showAccount() {
+  const menu = document.querySelector(".topbar select");
+  if (menu) menu.value = session.account?.id ?? "";
 }
 
 /** Shows the menu. Only a narrow screen has the button that unfolds it. */
@@ -79,9 +84,10 @@ function groupLinks(group) {
 }
 
 function accountMenu() {
-  function onchange({ target: { value } }) {
+  async function onchange({ target: { value } }) {
     const wouldReturn = !value && onlyAccount() && currentSection()?.oneAccount; // to the only account
-    navigate(href(wouldReturn ? "/" : firstSegment(), { account_id: value }));
+    await navigate(href(wouldReturn ? "/" : firstSegment(), { account_id: value }));
+    showAccount(); // the user may have stayed, to keep unsaved edits
   }
   return h("select", { class: "small", "aria-label": "Account", onchange },
     h("option", { value: "" }, "All accounts"),

@@ -39,7 +39,7 @@ const kinds = {
   queue: { one: "Queue", many: "Queues", route: () => "/queues" },
   schedule: { one: "Schedule", many: "Schedules", route: ({ id }) => path`/schedules/${id}` },
   event_type: { one: "Event type", many: "Event types", route: ({ id }) => path`/event-types/${id}` },
-  job: { one: "Job", many: "Jobs", route: () => "/failures" },
+  job: { one: "Job", many: "Jobs", route: () => "/jobs" },
   key: { one: "API key", many: "API keys", route: () => "/settings" },
   source_request: { one: "Request", many: "Requests of sources", route: ({ request }) => path`/sources/${request?.source}` },
 };
@@ -62,7 +62,8 @@ export function hrefIn({ account }, route, query) {
 
 /** @param {Hit} hit */
 export function pageOf(hit) {
-  return hrefIn(hit, kinds[kindOf(hit)].route(hit), { name: ["destination", "queue"].includes(hit.kind) ? hit.id : null });
+  const parameter = { destination: "name", queue: "name", job: "filter" }[hit.kind];
+  return hrefIn(hit, kinds[kindOf(hit)].route(hit), parameter ? { [parameter]: hit.id } : {});
 }
 
 /** @param {Hit} hit */

@@ -30,7 +30,7 @@ export const apiKeys = {
   scopeHint: "Support can read and replay. Only full access shows secrets.",
   client: api,
   route: "/keys",
-  auditAction: "key.created",
+  auditType: "key",
   auditQuery: {},
 };
 
@@ -45,14 +45,16 @@ export const operatorTokens = {
   scopeHint: "Read only opens this console for all accounts. A backup has all data, including payloads.",
   client: serverAPI,
   route: "/operator-tokens",
-  auditAction: "operator_token.created",
+  auditType: "operator_token",
   auditQuery: { account_id: null },
 };
 
-function identity({ id, name, prefix }) {
-  const start = h("code", {}, `${prefix}…`);
-  const own = id === session.key?.id && [" ", badge("info", "Yours")];
-  return name ? [h("strong", {}, name), own, h("small", {}, start)] : [start, own];
+function identity({ id, name, prefix }, kind) {
+  return [
+    h("strong", {}, actorName({ type: kind.auditType, id, name })),
+    id === session.key?.id && [" ", badge("info", "Yours")],
+    prefix && h("small", {}, h("code", {}, `${prefix}…`)),
+  ];
 }
 
 function access({ scope = "full", payloads }) {
@@ -64,8 +66,8 @@ function expiry({ expired, expires_at: at }) {
 }
 
 /** Returns the makers of keys by the keys' ids, as far as one page of the audit trail names them. */
-async function loadMakers({ client, auditAction }) {
-  const page = await client.get("/audit", { action: auditAction, limit: 100 }).catch(() => ({ data: [] }));
+async function loadMakers({ client, auditType }) {
+  const page = await client.get("/audit", { action: `${auditType}.created`, limit: 100 }).catch(() => ({ data: [] }));
   return new Map(page.data.map(({ object, actor }) => [object.id, actorName(actor)]));
 }
 
@@ -95,7 +97,7 @@ export async function keysCard(kind) {
     label: kind.title,
     rows: keys,
     columns: [
-      { title: "Name", class: "wide", cell: identity },
+      { title: "Name", class: "wide", cell: (key) => identity(key, kind) },
       { title: "Scope", cell: access },
       { title: "Expires", cell: expiry },
       { title: "Created", class: "wide", cell: created },
@@ -109,10 +111,11 @@ export async function keysCard(kind) {
 /** Shows the session's own key, for a session that may not list keys. */
 export function ownKeyCard() {
   const { key } = session;
+  const kind = session.role === "operator" ? operatorTokens : apiKeys;
   return card({
-    title: session.role === "operator" ? "Your token" : "Your key",
+    title: `Your ${kind.noun}`,
     description: "Only full access shows the API keys and the signing secret.",
-  }, facts([["Name", identity({ ...key, id: null })], ["Scope", access(key)], ["Expires", expiry(key)]]));
+  }, facts([["Name", identity(key, kind)], ["Scope", access(key)], ["Expires", expiry(key)]]));
 }
 
 /** Shows a key that was just created. */
@@ -135,11 +138,12 @@ function expiryFields() {
 
 async function create(kind) {
   const { noun, fullNoun } = kind;
+  const openedAt = Date.now(); // so that a repeat after a lost response is the same request
   const onSubmit = ({ name, scope, days, date, no_payloads: withoutPayloads }) => kind.client.post(kind.route, {
     name: name.trim() || undefined,
     scope,
     payloads: withoutPayloads ? false : undefined,
-    expires_at: date ?? (days ? new Date(Date.now() + days * dayMs) : undefined),
+    expires_at: date ?? (days ? new Date(openedAt + days * dayMs) : undefined),
   });
   const noPayloads = h("fieldset", {}, checkbox("No payloads", {
     name: "no_payloads",
