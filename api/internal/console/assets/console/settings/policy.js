@@ -1,8 +1,14 @@
 // The retry policy that an account's sends start from.
 
+import { atField, changes, readNames } from "../../portal/fields.js";
+import { formDialog } from "../../shared/dialog.js";
 import { h } from "../../shared/dom.js";
+import { checkbox, FieldError, input, select } from "../../shared/form.js";
 import { duration } from "../../shared/format.js";
-import { card, facts } from "../../shared/widgets.js";
+import { reload } from "../../shared/router.js";
+import { button, card, facts } from "../../shared/widgets.js";
+import { toastSaved } from "../send-fields.js";
+import { api, may } from "../session.js";
 
 /**
  * @typedef {object} Policy
@@ -31,13 +37,78 @@ function totalDelay(policy) {
   return total;
 }
 
+const route = "/default-policy";
+
+/** @param {Record<string, string>} values */
+function readPolicy(values) {
+  const statuses = readNames(values.retry_on) ?? [];
+  const wrong = statuses.find((status) => !/^4\d\d$/.test(status));
+  if (wrong) throw new FieldError("retry_on", `${wrong} is not a status from 400 to 499.`);
+  return {
+    ...(values.max_attempts && { max_attempts: Number(values.max_attempts) }),
+    ...Object.fromEntries(["base_delay_ms", "max_delay_ms", "timeout_ms"].map((name) => [name, Math.round(Number(values[name]) * 1000)])),
+    backoff: values.backoff,
+    jitter: "jitter" in values ? "full" : "none",
+    respect_retry_after: "respect_retry_after" in values,
+    retry_on: statuses.map(Number),
+  };
+}
+
+/** @param {Policy} policy */
+function editDialog(policy) {
+  // Saving the server's number of attempts would name it, and so raise that of queues and schedules.
+  const named = policy.attempts_source === "server" ? undefined : policy.max_attempts;
+  /** @param {Record<string, string>} values */
+  function onSubmit(values) {
+    const changed = changes({ ...policy, max_attempts: named }, readPolicy(values));
+    if (Object.keys(changed).length === 0) throw new Error("Nothing is changed yet.");
+    return api.patch(route, changed).catch(atField());
+  }
+  /** @type {(label: string, name: "base_delay_ms" | "max_delay_ms" | "timeout_ms", min: number, max?: number) => HTMLElement} */
+  const seconds = (label, name, min, max) =>
+    input(label, { name, type: "number", step: "any", min, max, value: policy[name] / 1000, required: true });
+  return formDialog({ title: "Change the retry policy", submit: "Save", onSubmit },
+    h("p", {}, "It applies to later sends. Pending deliveries keep their policy."),
+    input("Attempts", {
+      name: "max_attempts", type: "number", min: 1, max: 25, value: named, required: Boolean(named),
+      hint: !named && `Empty means ${policy.max_attempts}, but 5 in a queue, with on_failure skip, and for a schedule. A number applies to all.`,
+    }),
+    h("div", { class: "fields-row" },
+      select("Backoff", { name: "backoff", value: policy.backoff, options: [["exponential", "Exponential"], ["fixed", "Fixed"]] }),
+      seconds("First delay (s)", "base_delay_ms", 0.1, 60),
+      seconds("Longest delay (s)", "max_delay_ms", 1, 43_200)),
+    checkbox("Jitter", { name: "jitter", checked: policy.jitter === "full", hint: "Wait a random time up to the delay." }),
+    checkbox("Respect Retry-After", { name: "respect_retry_after", checked: policy.respect_retry_after }),
+    seconds("Timeout (s)", "timeout_ms", 1),
+    input("Also retried", {
+      name: "retry_on", value: policy.retry_on.join(", "), hint: "Statuses such as 404, with commas. 3xx, 408, 429 and 5xx are always retried.",
+    }));
+}
+
+function resetDialog() {
+  return formDialog({ title: "Use the server's default?", submit: "Use the default", danger: true, onSubmit: () => api.delete(route) },
+    h("p", {}, "The account's own retry policy is deleted. Pending deliveries keep it."));
+}
+
+/** @param {Promise<{warnings?: string[]} | undefined>} dialog */
+async function save(dialog) {
+  const saved = await dialog;
+  if (!saved) return;
+  await reload();
+  toastSaved("The retry policy is saved.", saved);
+}
+
 /**
- * Shows the policy, and the command that changes it.
+ * Shows the policy, with the buttons that change it.
  * @param {Policy} policy
  */
 export function policyCard(policy) {
   const description = `Sends use the ${policy.source}'s default, except for the values that they set.`;
-  return card({ title: "Retry policy", description }, facts([
+  const actions = may("full") && [
+    button("Change policy", () => save(editDialog(policy))),
+    policy.source === "account" && button("Use the server's default", () => save(resetDialog())),
+  ];
+  return card({ title: "Retry policy", description, actions }, facts([
     ["Attempts", [policy.max_attempts,
       policy.attempts_source === "server" && h("small", {}, "Only 5 in a queue, with on_failure skip, and for a schedule.")]],
     ["Total delay", `Up to ${duration(totalDelay(policy))}`],
@@ -48,5 +119,5 @@ export function policyCard(policy) {
     ["Timeout", duration(policy.timeout_ms)],
     ["Retry-After", policy.respect_retry_after ? "Respected" : "Ignored"],
     ["Also retried", policy.retry_on.join(", ")],
-  ]), h("p", { class: "muted" }, "Change it with ", h("code", {}, "harepost policy set"), "."));
+  ]));
 }
