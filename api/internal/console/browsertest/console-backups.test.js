@@ -56,12 +56,14 @@ test("the overview says why a backup has failed, until Back up now succeeds", as
   const { dir, server, page } = await overview(t, "a-file/nightly", (backups) => backups.error);
   const condition = await unfold(page.locator("[data-kind=backup_failing]"));
   await see(page, "None known");
+  await see(page.locator("[data-key=Disk]"), /Last try to back up.*Failed.*not a directory/);
   await see(condition, "not a directory");
   await checkView(page, "overview-backup-failed");
   rmSync(join(dir, "a-file"));
   await button(condition, "Back up now").click();
   await see(page, "No errors or warnings");
   await awaitBackups(server, (backups) => backups.last);
+  await page.getByText("Last try to back up").waitFor({ state: "detached" });
 });
 
 test("a server without backups has a notice, and no button that would fail", async (t) => {

@@ -3,7 +3,7 @@
 import { h } from "../shared/dom.js";
 import { bytes, count } from "../shared/format.js";
 import { time } from "../shared/time.js";
-import { button, toast } from "../shared/widgets.js";
+import { badge, button, toast } from "../shared/widgets.js";
 import { may, serverAPI } from "./session.js";
 
 /**
@@ -13,6 +13,7 @@ import { may, serverAPI } from "./session.js";
  * @property {string} next_at
  * @property {string} [next_by]
  * @property {boolean} running
+ * @property {string} [error]
  * @property {number} [other_stores]
  * @property {{whole_until: string, error?: string}} [log]
  */
@@ -25,14 +26,18 @@ import { may, serverAPI } from "./session.js";
 export function backupFacts(backups, isCopy) {
   if (isCopy) return [["Last backup", "None until the server is activated"]];
   if (!backups) return [["Last backup", ["Not scheduled", h("small", {}, "The server's --backup-to schedules backups.")]]];
-  const { last, target, running, next_at: next, next_by: latest, other_stores: others, log } = backups;
+  const { last, target, running, next_at: next, next_by: latest, other_stores: others, log, error } = backups;
   const beside = others ? `, beside ${count(others, "other store")}` : "";
+  /** @param {string} reason */
+  const failure = (reason) => [badge("bad", "Failed"), h("small", {}, reason)];
   return [
-    ["Last backup", [
+    ["Last try to back up", error && failure(error)],
+    [error ? "Last good backup" : "Last backup", [
       last ? [time(last.created_at), `, ${bytes(last.bytes)}`] : "None known",
       h("small", {}, `In ${target}${beside}. `, running ? "One is running." : [latest ? "Next at the latest: " : "Next: ", time(latest ?? next), "."]),
     ]],
-    ["Continuous backup up to", log && [time(log.whole_until), h("small", {}, log.error ?? "A restore has everything before that time.")]],
+    ["Continuous backup up to", log && [time(log.whole_until), " ",
+      log.error ? failure(log.error) : h("small", {}, "A restore has everything before that time.")]],
   ];
 }
 

@@ -62,7 +62,7 @@ export async function destinationsView({ query, signal }) {
       pager("/destinations", query, next),
     ],
   });
-  const onSubmit = (values) => navigate(href("/destinations", values));
+  const onSubmit = (values) => navigate(href("/destinations", { ...values, name: values.name.trim() }));
   return [
     pageHeader("Destinations", {
       description: "Attempts and success cover the last minute.",

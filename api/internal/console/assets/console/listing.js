@@ -20,7 +20,7 @@ export function pager(route, query, nextCursor, [first, next] = ["First page", "
   const onclick = () => document.querySelector("main h1").focus();
   const link = (label, cursor) =>
     h("a", { class: "button", "data-key": label, href: href(route, { ...query, cursor }), onclick }, label);
-  return h("div", { class: "row end" },
+  return h("div", { class: "row end pager" },
     query.cursor && link(first, null),
     nextCursor && link(next, nextCursor));
 }

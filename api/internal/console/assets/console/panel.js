@@ -109,11 +109,13 @@ export function sidePanel({ label, list, view, signal }) {
     const isTaken = event.ctrlKey || event.metaKey || event.altKey || document.querySelector("dialog[open]");
     if (shown && !isTaken) keys[event.key]?.();
   }, { signal });
-  for (const type of ["pointerdown", "focusin"]) {
-    addEventListener(type, ({ target }) => {
-      const isOutside = target instanceof Element && target.matches("body *") && !target.closest(".panel, tbody, dialog, .toasts");
-      if (shown && isOutside) close();
-    }, { signal });
+  /** @param {Event} event */
+  function closeIfOutside({ type, target }) {
+    if (!shown || !(target instanceof Element) || !target.matches("body *")) return;
+    // Closing moves the page, so a pressed link or button would be gone before its click.
+    if (type === "focusin" && !target.matches(":focus-visible")) return;
+    if (!target.closest(".panel, tbody, dialog, .toasts")) close();
   }
+  for (const type of ["click", "focusin"]) addEventListener(type, closeIfOutside, { signal, capture: true });
   signal.addEventListener("abort", remove);
 }

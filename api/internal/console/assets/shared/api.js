@@ -115,7 +115,8 @@ export function createClient(options) {
       }
       text = await response.text();
     } catch {
-      throw new APIError(0, "The server cannot be reached.");
+      const doubt = method === "GET" ? "" : " The request may have arrived, but you can safely repeat it.";
+      throw new APIError(0, `The server cannot be reached.${doubt}`);
     }
     if (response.ok) openKeys.delete(identity);
     const isJSON = text && response.headers.get("Content-Type")?.includes("json");
