@@ -1,0 +1,343 @@
+// The console does what was confirmed, does it once, and says what has happened.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+
+import { button, createAccount, field, follow, link, openConsole, replyByPath, rows, see, seeRows, visit } from "./harness/console.js";
+import { checkView, faultAt, loseResponse, screenshot, slowDoubleClick, startReceiver, startServer, until } from "./harness/index.js";
+
+const server = await startServer();
+const { url } = await startReceiver(replyByPath);
+const LATER = { delay_ms: 3_600_000 };
+const YEARLY = { cron: "0 0 29 2 *", send: { target: url } };
+
+/** Opens the console for a new account. */
+async function open(t, path) {
+  const account = await createAccount(server);
+  const page = await openConsole(t, server, account.key, path);
+  const list = async (route) => (await account.api("GET", route)).data;
+  const confirm = (name) => button(page.getByRole("dialog"), name).click();
+  const closed = () => page.getByRole("dialog").waitFor({ state: "detached" });
+  return { ...account, page, list, confirm, closed };
+}
+
+test("a bulk action affects only what it has counted", async (t) => {
+  const { page, api, send, list, confirm } = await open(t, "/jobs");
+  /** Makes a delivery before the count and one after it, and expects a job for only the first. */
+  async function check(label, route, count, start) {
+    const make = route === "/failures"
+      ? () => send("rejected", `${url}/410`, { labels: [label] })
+      : () => send("queued", url, { labels: [label], ...LATER });
+    const counted = await make();
+    await visit(page, `${route}?label=${label}`);
+    await count();
+    await make();
+    await screenshot(page, `bulk-${label}`);
+    await start();
+    const job = await until("the job", async () => (await list("/v1/jobs")).find((j) => j.filter.label === label && j.status === "done"));
+    assert.equal(job.done, 1, label);
+    return () => api("GET", `/v1/deliveries/${counted}`);
+  }
+  const ask = (name, text) => () => button(page, name).click().then(() => see(page, text));
+  await check("purge", "/failures", ask("Purge", "Purge 1 dead letter?"), () => confirm("Purge"));
+  await check("replay", "/failures", ask("Replay", "1 dead letter will be replayed"), () => confirm("Start replay"));
+  const canceled = await check("cancel", "/deliveries/change", ask("Cancel these deliveries", "Cancel 1 pending delivery?"), () => confirm("Cancel them"));
+  assert.equal((await canceled()).status, "canceled");
+  const day = new Date(Date.now() + 3 * 86_400_000).toISOString().slice(0, 10);
+  const moved = await check("move", "/deliveries/change", async () => {
+    await field(page, "Next attempt").selectOption("At a chosen time");
+    await field(page, "Your local time").fill(day);
+    await ask("Count first", "1 delivery will be changed")();
+  }, () => button(page, "Change 1 delivery").click());
+  assert.match((await moved()).next_attempt_at, new RegExp(`^${day}T0[45]:00:00`)); // midnight in New York
+
+  await send("queued", url, { queue: "mail", ...LATER });
+  await visit(page, "/queues");
+  await button(page, "Delete mail").click();
+  await field(page, "Cancel its 1 pending delivery").check();
+  await send("queued", url, { queue: "mail", ...LATER });
+  await confirm("Delete queue");
+  await see(page, "The queue has received deliveries meanwhile");
+  await confirm("Keep it");
+
+  await visit(page, "/event-types");
+  await button(page, "Import OpenAPI").click();
+  await field(page, "Archive the event types that the file lacks").check();
+  const buffer = Buffer.from(JSON.stringify({ openapi: "3.1.0", webhooks: { paid: { post: { description: "Paid" } } } }));
+  await field(page, "OpenAPI file").setInputFiles({ name: "api.json", mimeType: "application/json", buffer });
+  await see(page, "Create 1");
+  await api("POST", "/api/v1/event-type", { name: "late", description: "" });
+  await confirm("Import");
+  await see(page, "Archive 1");
+  assert.deepEqual((await list("/api/v1/event-type")).map(({ name }) => name), ["late"]);
+});
+
+test("nothing is destroyed without a word", async (t) => {
+  const { id, api } = await createAccount(server, "Initech");
+  await server.api("POST", "/v1/operator-tokens", { scope: "read" }, server.adminToken);
+  const page = await openConsole(t, server, server.adminToken, "/accounts");
+  for (const [name, text] of [["Initech", "applications and inboxes"], ["operator", "All operator tokens"]]) {
+    await button(page, `Delete ${name}`).click();
+    await see(page.getByRole("dialog"), text);
+    await screenshot(page, `delete-${name}`);
+    await page.keyboard.press("Escape");
+  }
+
+  await api("POST", "/api/v1/event-type", { name: "paid", description: "Old", archived: true });
+  await visit(page, `/event-types?account_id=${id}`);
+  await button(page, "Create event type").first().click();
+  await field(page, "Name").fill("paid");
+  await button(page, "Create").click();
+  await faultAt(page, "Name", "An archived event type has this name");
+  await page.keyboard.press("Escape");
+
+  for (const [route, label] of [
+    ["/settings/credentials/-/new", "Name"], ["/inboxes/-/new", "Name"], ["/settings/signature-format/edit", "Format"], ["/schedules/-/new", "ID"],
+  ]) {
+    await visit(page, `${route}?account_id=${id}`);
+    await (label === "Format" ? field(page, label).selectOption("github") : field(page, label).fill("edited"));
+    await link(page, "Queues").click();
+    await screenshot(page, "discard-edits");
+    await button(page, "Keep editing").click();
+    await field(page, "Account").selectOption("");
+    await button(page, "Keep editing").click();
+    await until("the account's menu", async () => await field(page, "Account").inputValue() === id);
+    await page.evaluate(() => history.back());
+    await button(page, "Discard").click();
+    await page.getByRole("heading", { name: "Event types", exact: true }).waitFor();
+  }
+});
+
+test("a form keeps what another user has saved, or reports the conflict", async (t) => {
+  const { page, id, api, confirm, closed } = await open(t, "/jobs");
+  await server.api("PATCH", `/v1/accounts/${id}`, { trusted: true }, server.adminToken); // to send credentials
+  await api("PUT", "/v1/schedules/sync", { ...YEARLY, send: { target: url, headers: { "X-A": "1", "X-Gone": "1" }, body: "old" } });
+  await visit(page, "/schedules/sync/edit");
+  await api("PATCH", "/v1/schedules/sync", { send_change: { target: `${url}/theirs`, headers: { "X-B": "2" }, delivery: { max_attempts: 3 } } });
+  await field(page, "Body").fill("mine");
+  await field(page, "Headers").fill("X-A: mine");
+  await field(page, "Timeout (s)").fill("20");
+  await button(page, "Save").click();
+  await see(page, "The schedule is saved");
+  const { target, body, headers, delivery } = (await api("GET", "/v1/schedules/sync?include=payload")).send;
+  assert.deepEqual([target, body, delivery.max_attempts, delivery.timeout_ms], [`${url}/theirs`, "mine", 3, 20_000]);
+  assert.deepEqual([headers["X-A"], headers["X-B"], headers["X-Gone"]], ["mine", "2", undefined]);
+
+  /** Expects that the first Save reports another user's change, and that the second replaces it. */
+  async function check(theirs) {
+    await theirs();
+    await button(page, "Save").click();
+    await see(page, "has been changed since you opened it");
+    await screenshot(page, "conflict");
+    await button(page, "Save").click();
+    await button(page, "Save").waitFor({ state: "detached" });
+  }
+  const credential = (client_id) => api("PUT", "/v1/credentials/erp", { origins: [url], oauth: { token_url: url, client_id, client_secret: "hush" } });
+  await credential("first");
+  await visit(page, "/settings/credentials/erp/edit");
+  await field(page, "Client secret").fill("mine");
+  await check(() => credential("theirs"));
+
+  await visit(page, "/settings/signature-format/edit");
+  await check(() => api("PUT", "/v1/signature-format", { preset: "github" }));
+
+  await api("POST", "/api/v1/event-type", { name: "paid", description: "" });
+  await visit(page, "/event-types/paid");
+  await button(page, "Edit event type").click();
+  await field(page, "Schema, version 1").fill('{"type": "object"}');
+  await check(() => api("PATCH", "/api/v1/event-type/paid", { schemas: { 2: { type: "object" } } }));
+
+  const rules = (header) => ({ check: "token", header });
+  const inbox = await api("POST", "/api/v1/inbox", { uid: "own", provider: "custom", rules: rules("X-First") });
+  await visit(page, `/inboxes/${inbox.id}/details`);
+  await button(page, "Edit rules").click();
+  await check(() => api("PATCH", `/api/v1/inbox/${inbox.id}`, { rules: rules("X-Theirs") }));
+
+  await api("POST", "/v1/queues", { name: "mail" });
+  await visit(page, "/queues");
+  await button(page, "Change mail").click();
+  await api("PATCH", "/v1/queues/mail", { parallelism: 7 });
+  await confirm("Save");
+  await closed();
+  assert.equal((await api("GET", "/v1/queues/mail")).parallelism, 7);
+});
+
+test("a double click or a held Enter acts once", async (t) => {
+  const { page, api } = await open(t, "/jobs");
+  await api("PUT", "/v1/schedules/sync", YEARLY);
+  await visit(page, "/schedules/sync");
+  const posts = [];
+  page.on("request", (request) => request.method() === "POST" && posts.push(request.url().split("/").at(-1)));
+  const idle = (text) => () => see(page, text).then(() => page.locator("button[aria-busy]").waitFor({ state: "detached" }));
+  await slowDoubleClick(button(page, "Run now"), idle("A run is queued"));
+  await slowDoubleClick(button(page, "Pause"), idle("No planned run is made"));
+  await button(page, "Resume").focus();
+  await page.keyboard.down("Enter");
+  await idle("The next run is")();
+  await page.keyboard.down("Enter");
+  await page.keyboard.up("Enter");
+  await follow(link(page, "All schedules"));
+  assert.deepEqual(posts, ["run", "pause", "resume"]);
+});
+
+test("a request whose response was lost is repeated without a second effect", async (t) => {
+  const { page, api, list } = await open(t, "/jobs");
+  /** Presses a button twice, because its first response is lost. */
+  async function pressTwice(name, route, on = page) {
+    const control = button(on, name).last();
+    await loseResponse(on, new RegExp(`/v1${route}(\\?|$)`));
+    await control.click();
+    await see(on, "The request may have arrived");
+    const [response] = await Promise.all([on.waitForResponse((r) => r.request().method() === "POST"), control.click()]);
+    assert(response.ok(), `${route}: ${await response.text()}`);
+    return response.json();
+  }
+  await visit(page, "/schedules/-/new");
+  await field(page, "Cron expression").fill(YEARLY.cron);
+  await field(page, "Target URL").fill(url);
+  const schedule = await pressTwice("Create", "/schedules");
+  await pressTwice("Run now", "/schedules/.*/run");
+  assert.equal((await list("/v1/schedules")).length, 1);
+  assert.equal((await list("/v1/deliveries")).length, 1);
+  await page.locator("button[aria-busy]").waitFor({ state: "detached" });
+  await button(page, "Run now").click(); // after a success, the same request is a new one
+  await until("a second run", async () => (await api("GET", `/v1/schedules/${schedule.id}`)).recent_runs.length === 2);
+
+  for (const [view, opener, route] of [
+    ["/apps", "Create application", "/app"], ["/event-types", "Create event type", "/event-type"], ["/inboxes/-/new", null, "/inbox"],
+  ]) {
+    await visit(page, view);
+    await (opener ? button(page, opener).first().click() : field(page, "Provider").selectOption("stripe"));
+    await field(page, "Name").fill(route.slice(1));
+    await pressTwice(opener ? "Create" : "Add inbox", `/fan-out${route}`);
+    await page.waitForURL(({ pathname }) => pathname !== `/console${view}`);
+    assert.equal((await list(`/api/v1${route}`)).length, 1, route);
+  }
+
+  await visit(page, "/settings");
+  await button(page, "Create key").click();
+  await field(page, "Expires").selectOption("In 30 days");
+  await pressTwice("Create", "/keys");
+  assert.equal((await list("/v1/keys")).length, 2);
+  await button(page, "Close").click();
+  await seeRows(page, "API keys", 2);
+  await button(page, "Rotate secret").click();
+  await pressTwice("Rotate", "/signing-secret/rotate");
+  assert.equal((await list("/v1/audit?action=signing_secret.rotated")).length, 1);
+
+  await button(page, "Close").click();
+  await visit(page, "/apps");
+  await button(page, "Create application").click();
+  await field(page, "Name").fill("First");
+  await loseResponse(page, /fan-out\/app$/);
+  await button(page, "Create").click();
+  await see(page, "The request may have arrived");
+  await field(page, "Name").fill("Second"); // other values are another request
+  await button(page, "Create").click();
+  await see(page.locator(".customer-bar"), "Second");
+
+  const operator = await openConsole(t, server, server.adminToken, "/accounts");
+  for (const [opener, route] of [["Create account", "/accounts"], ["Create token", "/operator-tokens"]]) {
+    await button(operator, opener).click();
+    await field(operator, "Name").fill("Once");
+    await pressTwice("Create", route, operator);
+    await button(operator, "Close").click();
+    const { data } = await server.api("GET", `/v1${route}`, undefined, server.adminToken);
+    assert.equal(data.filter(({ name }) => name === "Once").length, 1, route);
+  }
+});
+
+test("a replay says how many deliveries have arrived, and is green only if all have", async (t) => {
+  const { page, send, list, confirm } = await open(t, "/jobs");
+  const receiver = await startReceiver(() => ({ status: 410 }));
+  for (let i = 0; i < 2; i++) await send("rejected", receiver.url);
+  await visit(page, "/failures");
+  const job = rows(page, "Jobs").first();
+  for (const [status, tone, text] of [[410, "warn", "0 of 2 delivered, 2 failed again"], [200, "good", "2 of 2 delivered"]]) {
+    receiver.respond = () => ({ status });
+    await page.clock.runFor(4000);
+    await button(page, "Replay").click();
+    await see(page, "2 dead letters will be replayed");
+    await confirm("Start replay");
+    await see(job, text);
+    await job.locator(`.badge.${tone}`).waitFor();
+    await screenshot(page, `replay-${tone}`);
+  }
+
+  await send("retrying", `${url}/503`, { delivery: { base_delay_ms: 60_000, jitter: "none" } });
+  await page.clock.runFor(4000);
+  await button(page, "Retry now").click();
+  await until("the attempt", async () => (await list("/v1/jobs"))[0].attempts?.failed === 1);
+  await see(page.locator(".toasts .warn"), "0 of 1 delivered");
+});
+
+test("the retry policy is changed, and a number of attempts that was not named stays so", async (t) => {
+  const { page, api, confirm } = await open(t, "/settings");
+  const stored = () => api("GET", "/v1/default-policy");
+  await button(page, "Change policy").click();
+  await api("PATCH", "/v1/default-policy", { backoff: "fixed" }); // another user
+  await field(page, "First delay (s)").fill("2.5");
+  await field(page, "Also retried").fill("404, soon");
+  await confirm("Save");
+  await faultAt(page, "Also retried", "soon is not a status");
+  await field(page, "Also retried").fill("404, 409");
+  await checkView(page, "policy-dialog");
+  await confirm("Save");
+  await see(page, "The retry policy is saved");
+  const { attempts_source, base_delay_ms, backoff, retry_on } = await stored();
+  assert.deepEqual([attempts_source, base_delay_ms, backoff, retry_on], ["server", 2500, "fixed", [404, 409]]);
+
+  await button(page, "Change policy").click();
+  await field(page, "Attempts").fill("25");
+  await field(page, "Also retried").fill("");
+  await confirm("Save");
+  await until("the named number", async () => (await stored()).attempts_source === "account");
+  assert.deepEqual((await stored()).retry_on, []);
+  await button(page, "Use the server's default").click();
+  await confirm("Use the default");
+  await see(page, "Sends use the server's default");
+  await screenshot(page, "settings");
+});
+
+test("older jobs are listed and found", async (t) => {
+  const { page, api } = await open(t, "/jobs");
+  const ids = [];
+  for (let i = 10; i < 32; i++) ids.push((await api("POST", "/v1/deliveries/cancel", { filter: { label: `batch-${i}` } })).job_id);
+  await visit(page, "/failures");
+  await follow(link(page, "Show all jobs"));
+  await seeRows(page, "Jobs", 20);
+  await follow(link(page, "Older"));
+  await seeRows(page, "Jobs", 2);
+  await checkView(page, "jobs");
+  await field(page, "ID, kind, destination or label").fill("Batch-13");
+  await follow(button(page, "Filter"));
+  await seeRows(page, "Jobs", 1);
+  await visit(page, `/search?q=${ids[0]}`);
+  await see(rows(page, "Jobs"), "batch-10");
+});
+
+test("the panel covers no control of its list, and the first click on one counts", async (t) => {
+  const { page, sendMany } = await open(t, "/jobs");
+  await sendMany(51, { target: url, labels: ["eu"], ...LATER });
+  await page.setViewportSize({ width: 1280, height: 800 });
+  for (const [name, address] of [["Older", /cursor=/], ["Clear", /deliveries$/], ["Change or cancel in bulk", /change\?label=eu/]]) {
+    await visit(page, "/deliveries?label=eu");
+    await link(page, url).first().click();
+    await page.locator(".panel h1").waitFor();
+    if (name === "Clear") await screenshot(page, "panel");
+    await link(page, name).click();
+    await page.waitForURL(address);
+  }
+});
+
+test("a key without a name is called the same in the settings and in the audit trail", async (t) => {
+  const { page, api } = await open(t, "/jobs");
+  const key = await api("POST", "/v1/keys", {});
+  await server.api("POST", "/v1/queues", { name: "mail" }, key.api_key);
+  const name = `API key ${key.id.slice(-6)}`;
+  await visit(page, "/settings");
+  await see(rows(page, "API keys"), name);
+  await visit(page, "/audit");
+  await see(page.locator("[data-label='Changed by']"), name);
+  await see(page.locator("[data-label=Object]"), name);
+});
