@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/test/must"
@@ -53,6 +54,10 @@ func TestDryRunChangesNothingAtAnyRoute(t *testing.T) {
 			}
 			if r.api() == "v1" {
 				who = operator
+			}
+			if flags&web.DryRun != 0 { // a count takes some milliseconds, which must fit into the quiet half of a second
+				time.Sleep(time.Until(time.Now().Truncate(time.Second).Add(3 * time.Second / 2)))
+				entries = m.logEntries()
 			}
 			for _, v := range dryRunsOf(r) {
 				a := m.call(who, v.method, m.fill(v.target, m.shop.ids), m.fill(v.body, m.shop.ids))

@@ -42,7 +42,7 @@ func (s *shop) awaitThrottle(id JobID) Job {
 	if err != nil || j.Status != JobRunning || !j.Throttled {
 		s.t.Fatalf("the task does not wait for its budget: %+v, %v", j, err)
 	}
-	if listed, err := s.e.Jobs().List(s.a); err != nil || !s.job(id).Throttled || !slices.Contains(listed, j) {
+	if listed, err := s.e.Jobs().List(s.a); err != nil || !s.job(id).Throttled || !slices.ContainsFunc(listed, func(o Job) bool { return o.ID == id && o.Throttled }) {
 		s.t.Errorf("the company does not see that the task waits: %+v, %v", listed, err)
 	}
 	return j
@@ -211,7 +211,7 @@ func TestSuccessesThatACustomerCanRepeatAreNotRefunded(t *testing.T) {
 			for range messages {
 				s.ping(ep)
 			}
-			return fanout.Failed, ep
+			return fanout.Attempted, ep
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

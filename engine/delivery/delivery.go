@@ -214,10 +214,12 @@ func (f *Filter) Match(d *Delivery) bool {
 // so the state is derived from the attempts. A delivery that was finished then and has changed since
 // does not pass.
 func (f *Filter) matchedEarlier(d *Delivery) bool {
-	if d.UpdatedAt.Before(f.AsOf) {
+	switch {
+	case !d.CreatedAt.Before(f.AsOf):
+		return false
+	case d.UpdatedAt.Before(f.AsOf):
 		return true
-	}
-	if !d.CreatedAt.Before(f.AsOf) || !d.ReplayDue.Before(f.AsOf) {
+	case !d.ReplayDue.Before(f.AsOf):
 		return false
 	}
 	was := *d

@@ -86,7 +86,7 @@ func TestEveryFieldOfAFilterIsKept(t *testing.T) {
 		if got.Read(&r); v.IsZero() || r.Err() != nil || len(r.Rest()) > 0 || got != j {
 			t.Errorf("%s: got %+v, %v", field.Name, got.Filter, r.Err())
 		}
-		if refused := b[0] > customerVersion; refused != (field.Name == "KeyID") {
+		if refused := b[0] > customerVersion; refused != (field.Name == "KeyID" || field.Name == "AsOf") {
 			t.Errorf("%s: release 0.3.0 refuses the job: %t", field.Name, refused)
 		}
 	}
@@ -132,6 +132,7 @@ func TestSelectionIsKeptInItsOwnVersion(t *testing.T) {
 	at := time.UnixMilli(1781101330000).UTC()
 	for _, sel := range []fanout.Selection{
 		{Kind: fanout.Failed, App: fanout.ID{1}, Endpoint: fanout.ID{2}, Since: at, Until: at.Add(time.Nanosecond)},
+		{Kind: fanout.Missed, Tag: "t", AsOf: at},
 		{Kind: fanout.Attempted, EventTypes: []string{"a", "b"}, Channel: "eu", ByCustomer: true, Status: new(fanout.Success), StatusClass: new(0)},
 	} {
 		j := Job{ID: 1, Account: 2, Kind: Resend, Status: Canceled, CreatedAt: at, UpdatedAt: at, Messages: &sel, Error: "why"}

@@ -71,9 +71,9 @@ func TestPurgeAsksForConfirmationOnTerminal(t *testing.T) {
 	f := func(answer string, want int, asked int) string {
 		t.Helper()
 		api, env := cmdtest.CannedAPI(t, map[string][]string{
-			"DELETE /v1/dead-letters?all=true&dry_run=true": {`200 {"dry_run":true,"matched":10}`},
-			"DELETE /v1/dead-letters?all=true":              {"202" + fmt.Sprintf(jobAnswer, "running", 0)},
-			"GET /v1/jobs/job_1":                            {"200" + fmt.Sprintf(jobAnswer, "running", 5), "200" + fmt.Sprintf(jobAnswer, "done", 10)},
+			"DELETE /v1/dead-letters?all=true&dry_run=true":                   {`200 {"dry_run":true,"matched":10,"as_of":"2025-06-10T14:22:09Z"}`},
+			"DELETE /v1/dead-letters?all=true&as_of=2025-06-10T14%3A22%3A09Z": {"202" + fmt.Sprintf(jobAnswer, "running", 0)},
+			"GET /v1/jobs/job_1": {"200" + fmt.Sprintf(jobAnswer, "running", 5), "200" + fmt.Sprintf(jobAnswer, "done", 10)},
 		})
 		term := startAtTerminal(t, 120, env, "dead-letters", "purge")
 		cmdtest.Eventually(t, "[y/N]", term.screen.String)
@@ -93,6 +93,23 @@ func TestPurgeAsksForConfirmationOnTerminal(t *testing.T) {
 	for _, want := range []string{"[...............", "[###############...............]", "5 of 10 (50 %)", "\x1b[32mdone\x1b[0m"} {
 		if !strings.Contains(screen, want) {
 			t.Errorf("%q is not in\n%q", want, screen)
+		}
+	}
+}
+
+func TestSourcePurgeStopsIfMoreWereRefusedDuringItsQuestion(t *testing.T) {
+	t.Parallel()
+	const sources = `200 {"data":[{"name":"s","refused":%d}]}`
+	for refused, want := range map[int]int{2: exitOK, 7: exitFailed} {
+		_, env := cmdtest.CannedAPI(t, map[string][]string{
+			"GET /v1/sources":              {fmt.Sprintf(sources, 2), fmt.Sprintf(sources, refused)},
+			"DELETE /v1/sources/s/refused": {`200 {"count":2}`},
+		})
+		term := startAtTerminal(t, 120, env, "sources", "purge", "s")
+		cmdtest.Eventually(t, "[y/N]", term.screen.String)
+		term.answer("y\n")
+		if status, screen := term.end(); status != want {
+			t.Errorf("%d refused: status %d, want %d:\n%s", refused, status, want, screen)
 		}
 	}
 }

@@ -47,8 +47,7 @@ type changeCountJSON struct {
 	Matched int64  `json:"matched"`
 	Skipped int64  `json:"skipped" schema:"minimum: 0, examples: [2]"` // For a change: how many of the matches it does not fit
 	Reason  string `json:"skip_reason,omitzero"`                       // The newest of those, and why
-
-	AsOf time.Time `json:"as_of,omitzero"`
+	AsOf    string `json:"as_of,omitzero"`
 }
 
 // changeDeliveries handles POST /v1/deliveries/change. It responds like startJob.
@@ -84,7 +83,7 @@ func (h *Handlers) changeDeliveries(c *web.Call) error {
 			warnings.Warn(phrase.Plural(n.Early, "of the deliveries has not been tried and is", "of the deliveries have not been tried and are") +
 				" not due yet: to leave delayed sends as they are, select only the status retrying")
 		}
-		return jsonenc.RespondLine(c.HTTP, fasthttp.StatusOK, changeCountJSON{true, n.Matched, n.Skipped, n.Reason, k.filter.AsOf}, warnings)
+		return jsonenc.RespondLine(c.HTTP, fasthttp.StatusOK, changeCountJSON{true, n.Matched, n.Skipped, n.Reason, k.filter.showAsOf()}, warnings)
 	}
 	j, err := h.Engine.Jobs().StartChange(c.Context, c.Account, k.filter.Filter, change, k.rate)
 	if err != nil {

@@ -90,7 +90,7 @@ type dryRunJSON struct {
 	DryRun  bool  `json:"dry_run" schema:"const: true"` // Nothing was changed.
 	Matched int64 `json:"matched" schema:"minimum: 0"`  // The number of deliveries that currently match the filter
 	// Pass it to the real request, which then affects only the deliveries that were counted.
-	AsOf time.Time `json:"as_of,omitzero" schema:"examples: ['2026-06-10T14:22:10.001Z']"`
+	AsOf string `json:"as_of,omitzero" schema:"format: date-time, examples: ['2026-06-10T14:22:10.001Z']"`
 }
 
 // beginDryRun fixes the time that a dry run counts by, unless the request has one.
@@ -99,6 +99,14 @@ func (h *Handlers) beginDryRun(c *web.Call, f *filter) {
 	if f.AsOf.IsZero() {
 		f.AsOf = h.Engine.Jobs().AsOf(f.Since)
 	}
+}
+
+// showAsOf keeps the milliseconds, which the other times of a response lack.
+func (f *filter) showAsOf() string {
+	if f.AsOf.IsZero() {
+		return ""
+	}
+	return f.AsOf.UTC().Format(time.RFC3339Nano)
 }
 
 // startJob starts a job and responds with 202. For a dry run, it responds with 200 and a count.
@@ -114,7 +122,7 @@ func (h *Handlers) startJob(c *web.Call, k *bulkRequest) error {
 		if err != nil {
 			return err
 		}
-		return jsonenc.RespondLine(c.HTTP, fasthttp.StatusOK, dryRunJSON{true, n, k.filter.AsOf}, warnings)
+		return jsonenc.RespondLine(c.HTTP, fasthttp.StatusOK, dryRunJSON{true, n, k.filter.showAsOf()}, warnings)
 	}
 	j, err := h.Engine.Jobs().Start(c.Context, c.Account, k.kind, k.filter.Filter, k.rate)
 	if err != nil {

@@ -167,6 +167,13 @@ func (c *sourcesPurgeCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	if err := sh.Confirm(c.Yes, fmt.Sprintf("This would permanently delete %s of %s.", terminal.Plural(s.Refused, "refused request", "refused requests"), s.Name)); err != nil {
 		return err
 	}
+	if !c.Yes { // a source can only delete all of them
+		if now, err := c.find(sh, api); err != nil {
+			return err
+		} else if now.Refused > s.Refused {
+			return fmt.Errorf("nothing was deleted, because %s has refused further requests since the question: run the command again", s.Name)
+		}
+	}
 	return view.Of(func(sh *terminal.Shell, result struct{ Count int64 }) {
 		fmt.Fprintf(sh.Out, "%s deleted\n", terminal.Plural(result.Count, "request is", "requests are"))
 	}).Show(sh, api, http.MethodDelete, c.refusedRoute(), nil)

@@ -33,7 +33,7 @@ func TestCase55EventTypeIsCreatedArchivedAndExpunged(t *testing.T) {
 	types.Delete("/a.b").Is(204)
 	types.Read("").Lists()
 	types.Read("?include_archived=true").Only().Has(`{"archived":true}`)
-	types.Post("", `{"name":"a.b","description":"Two"}`).Is(201).Has(`{"description":"Two","archived":false,"schemas":null}`)
+	types.Post("", `{"name":"a.b","description":"Two"}`).Is(201).Has(`{"description":"Two","archived":false,"schemas":%s}`, svixuser.Schemas)
 	types.Delete("/a.b?expunge=true").Is(204)
 	types.Get("/a.b").NotFound()
 	types.Read("?include_archived=true").Lists()
