@@ -71,6 +71,12 @@ type Attempt struct {
 // Succeeded reports whether the receiver has accepted the request.
 func (a Attempt) Succeeded() bool { return a.Outcome == OutcomeDelivered }
 
+// IsUnsent reports whether the record only ends its delivery, which was canceled or has expired. It stands
+// for no request, so no statistic counts it as an attempt.
+func (a Attempt) IsUnsent() bool {
+	return strings.HasPrefix(a.Error, "canceled:") || strings.HasPrefix(a.Error, "expired:")
+}
+
 // IsFinalFailure reports whether the attempt has failed, and has planned no retry.
 func (a Attempt) IsFinalFailure() bool { return !a.Succeeded() && a.NextAttemptAt.IsZero() }
 

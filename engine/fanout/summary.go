@@ -75,7 +75,7 @@ func (r SkipReason) String() string { return skipReasons[r] }
 // A Search selects messages by what no index of an application has. A zero field selects all.
 type Search struct {
 	Outcome Outcome
-	Text    string // a part of the payload, whatever its ASCII case and JSON escapes
+	Text    string // a part of the payload, whatever its ASCII case, JSON escapes and white space between tokens
 
 	WithSummary bool // summarize the messages too
 }

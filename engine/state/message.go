@@ -8,6 +8,7 @@ import (
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/engine/internal/stored/record"
 	"github.com/harepost/harepost/engine/internal/stored/wire"
 	"github.com/harepost/harepost/engine/job"
 	"github.com/harepost/harepost/engine/state/internal/history"
@@ -235,6 +236,13 @@ func (mw *messageWriter) noteCanceled(b *writeBatch, w *delivery.Row, from origi
 	reason := cancelReasons[b.kind]
 	if !d.Mirrored || d.Arrived || reason == "" {
 		return mw.applier.history.End(b.Batch, d)
+	}
+	if b.kind == command.KindControl {
+		if deleted, err := mw.applier.Records().Get(d.Account, record.DeletedEndpoint.Key(d.App, d.Endpoint)); err != nil {
+			return err
+		} else if deleted != nil {
+			reason = fanout.NotSentToDeleted
+		}
 	}
 	return mw.noteEnded(b, d, reason, w.UpdatedAt)
 }

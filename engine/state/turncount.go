@@ -6,6 +6,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
+	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/state/internal/keys"
 )
 
@@ -78,4 +79,40 @@ func (c *turnCount) countOne() error {
 	c.byLane[Lane{k.Account, t.destination}]++
 	c.it.Next()
 	return err
+}
+
+// EachInOrders calls fn with the id and the URL's hash of up to limit deliveries of a lane that wait for their
+// turn. A turn does not store its URL, so each costs a lookup. It reads at most maxTurns of the account's
+// turns, and returns how many.
+func (s *State) EachInOrders(l Lane, limit, maxTurns int, fn func(id delivery.ID, url uint64)) (read int, err error) {
+	left := min(int64(limit), s.WaitingInOrders(l))
+	if left == 0 {
+		return 0, nil
+	}
+	prefix := keys.AppendAccount(nil, keys.SpaceTurn, l.Account)
+	errEnough := errors.New("enough")
+	err = s.db.Scan(prefix, keys.Successor(prefix), func(_, value []byte) error {
+		if left == 0 || read == maxTurns {
+			return errEnough
+		}
+		read++
+		t, err := decodeTurn(0, value)
+		if err != nil || t.destination != l.Destination {
+			return err
+		}
+		left--
+		found, err := s.Find(l.Account, t.id)
+		if err == nil && !found.Status.Final() {
+			url, _ := delivery.ReadURLHash(found.Row.Record) // the applier has decoded the record
+			fn(t.id, url)
+		}
+		if errors.Is(err, ErrNotFound) { // it was canceled and dropped meanwhile
+			return nil
+		}
+		return err
+	})
+	if errors.Is(err, errEnough) {
+		err = nil
+	}
+	return read, err
 }

@@ -2,6 +2,7 @@ package native
 
 import (
 	"bytes"
+	"path"
 	"slices"
 	"strings"
 
@@ -12,6 +13,7 @@ import (
 
 	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/api/internal/web"
+	"github.com/harepost/harepost/engine"
 )
 
 const (
@@ -31,6 +33,9 @@ func (h *Handlers) Dialect(more ...web.Route) *web.Dialect {
 		if slices.Contains(routes[i].Doc.Params, repeatKey) {
 			routes[i].Handle = h.handleOnce(routes[i].Handle)
 		}
+		if strings.Contains(routes[i].Path, "{") {
+			routes[i].Handle = nameMissing(&routes[i])
+		}
 		if routes[i].Access == Account {
 			routes[i].Handle = h.hideAccountParameter(routes[i].Handle)
 		}
@@ -41,6 +46,23 @@ func (h *Handlers) Dialect(more ...web.Route) *web.Dialect {
 	return &web.Dialect{
 		Routes: routes, Find: find, LimitBody: h.limitBody, Begin: begin, Identify: h.Identify,
 		Authenticate: h.authorize, RefusesEarly: true, WriteError: writeError,
+	}
+}
+
+// nameMissing wraps the handler of a route with an object in its path, so that a bare 404 names the kind of object.
+func nameMissing(r *web.Route) web.Handler {
+	collection, _, _ := strings.Cut(r.Path, "/{")
+	kind := strings.NewReplacer("ies", "y", "-", " ").Replace(path.Base(collection))
+	missing := &problem.Problem{
+		Status: fasthttp.StatusNotFound, Message: problem.ErrNotFound.Message, Detail: "there is no such " + strings.TrimSuffix(kind, "s"),
+	}
+	handle := r.Handle
+	return func(c *web.Call) error {
+		err := handle(c)
+		if errors.Is(err, problem.ErrNotFound) || errors.Is(err, engine.ErrNotFound) {
+			return missing
+		}
+		return err
 	}
 }
 

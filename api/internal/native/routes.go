@@ -449,7 +449,8 @@ func (h *Handlers) overviewRoutes() []web.Route {
 		{Method: "GET", Path: "/v1/search", Access: Overview, Scope: web.Read, Handle: h.search, Doc: web.Doc{
 			ID: "search", Tag: "Deliveries", Summary: "Search",
 			Description: "Finds objects by id, uid, name, event id, tag, URL or host, in any case. Names and URLs also match in part. Without an exact hit, " +
-				"it also finds deliveries by idempotency key, ordering key, label or trace id, and a source's message by its key. For the " +
+				"it also finds deliveries by idempotency key, ordering key, label or trace id, sends by a part of their URL that has a slash, " +
+				"and a source's message by its key. For the " +
 				"operator, it finds the refused and waiting requests of sources by the same. A customer's name beside an event id or tag finds " +
 				"that customer's message. With the admin token and no account_id, it covers all accounts. It shows only what the caller can read " +
 				"elsewhere.",

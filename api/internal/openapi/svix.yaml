@@ -415,7 +415,7 @@ components:
       properties:
         code: {type: string, enum: [generic_error, limit_reached, endpoint_disabled, polling_endpoint, application_moved, missing_payload, invalid_range, invalid_scheme, transformation_failed, transformations_disabled, bad_token, bad token, authentication_failed, insufficient access, not_found, method_not_allowed, conflict, event_type_exists, payload_too_large, rate_limited, server_error, not_implemented, unavailable, upgrade_required, storage_full], description: 'The kind of error, for programs'}
         detail: {type: string, minLength: 1, description: 'What went wrong, for people'}
-      examples: [{code: not_found, detail: Entity not found}]
+      examples: [{code: not_found, detail: there is no such event type}]
     Unread:
       anyOf: [{$ref: Error}, {type: object, required: [error], additionalProperties: {type: string}}]
       description: An error before the path is known. It may have the fields error and detail, as under /v1.
@@ -1003,7 +1003,7 @@ components:
     TaskData:
       x-go: tasks.dataJSON
       description: A task's subject and progress. Only a task that expunges has messagesPurged, and only the others have the remaining optional fields.
-      examples: [{messagesSent: 12, messagesSkipped: 0, messagesMatched: 40, queued: false, throttled: false, error: null, appId: app_371bcYp4X4mq1XUsH5MbXDGinue, endpointId: ep_371bcYp4X4mq1XUsH5MbXDGinue, since: '2026-01-31T12:00:00Z', until: '2026-01-31T12:00:00Z', createdAt: '2026-01-31T12:00:00Z', jobId: job_04t9qm2x7c3e0}]
+      examples: [{attempts: {delivered: 9, failed: 1, waiting: 2}, messagesSent: 12, messagesSkipped: 0, messagesMatched: 40, queued: false, throttled: false, error: null, appId: app_371bcYp4X4mq1XUsH5MbXDGinue, endpointId: ep_371bcYp4X4mq1XUsH5MbXDGinue, since: '2026-01-31T12:00:00Z', until: '2026-01-31T12:00:00Z', createdAt: '2026-01-31T12:00:00Z', jobId: job_04t9qm2x7c3e0}]
     DryRun:
       x-go: tasks.countJSON
       description: The messages that a task would select. One request counts a bounded part of them.

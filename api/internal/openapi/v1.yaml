@@ -220,7 +220,7 @@ components:
       example: job_0f3k7n9s2v1m4
     DeadStatus: {name: status, in: query, description: Only dead letters with this status, schema: {type: string, enum: [rejected, dead_letter]}, example: rejected}
     DestinationCursor: {name: cursor, in: query, description: next_cursor of the previous page, schema: {type: string, pattern: $DestinationCursor}, example: '9f86d081884c7d65'}
-    NamePrefix: {name: prefix, in: query, description: "Prefix of the destination's name. For a flow, the leading flow: is optional.", schema: {type: string}, example: https://your-app}
+    NamePrefix: {name: prefix, in: query, description: "Prefix of the destination's name. The scheme, or a flow's leading flow:, is optional.", schema: {type: string}, example: https://your-app}
     DestinationState:
       name: state
       in: query

@@ -238,7 +238,7 @@ func confine(c *rest.Call) error {
 	case ref == "":
 		return nil
 	case own == nil || ref != own.UID && ref != fanout.AppPrefix.Format(own.ID):
-		return rest.ErrNotFound
+		return rest.NotFound("application")
 	}
 	c.App = own
 	return nil

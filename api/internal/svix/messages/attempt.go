@@ -16,7 +16,7 @@ import (
 func attemptIDs(c *rest.Call) (message, attempt fanout.ID, err error) {
 	attempt, ok := fanout.AttemptPrefix.Parse(c.PathValue("attempt"))
 	if !ok {
-		return message, attempt, rest.ErrNotFound
+		return message, attempt, rest.NotFound("attempt")
 	}
 	m, err := findMessage(c, false)
 	return m.ID, attempt, err

@@ -23,7 +23,7 @@ type statsJSON struct {
 	Success  int64 `json:"success" schema:"$ref: Count"`  // Successful attempts
 	Pending  int64 `json:"pending" schema:"$ref: Count"`  // Messages that wait for their first attempt
 	Sending  int64 `json:"sending" schema:"$ref: Count"`  // Messages that wait for a retry or a resend
-	Fail     int64 `json:"fail" schema:"$ref: Count"`     // Failed attempts
+	Fail     int64 `json:"fail" schema:"$ref: Count"`     // Failed attempts, without the messages that have ended unsent
 	Canceled int64 `json:"canceled" schema:"$ref: Count"` // Attempts that the endpoint's script has canceled
 }
 

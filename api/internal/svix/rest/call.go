@@ -85,12 +85,12 @@ func (c *Call) Sees(t *fanout.EventType) bool {
 	})
 }
 
-// EventType returns an event type. It returns ErrNotFound alike for a missing type and for one that
+// EventType returns an event type. It returns ErrNoEventType alike for a missing type and for one that
 // the caller does not see, so that a hidden type stays hidden.
 func (c *Call) EventType(name string) (fanout.EventType, error) {
 	t, err := c.Engine.Catalog().EventType(c.Context, c.Account, name)
 	if errors.Is(err, fanout.ErrNotFound) || err == nil && !c.Sees(&t) {
-		return fanout.EventType{}, ErrNotFound
+		return fanout.EventType{}, ErrNoEventType
 	}
 	return t, err
 }

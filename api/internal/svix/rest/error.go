@@ -39,7 +39,7 @@ const valueError = "value_error"
 var (
 	ErrInvalidToken = &Error{Status: fasthttp.StatusUnauthorized, Detail: "Invalid token"}
 	ErrForbidden    = &Error{Status: fasthttp.StatusForbidden, Detail: "this application's token does not permit the request"}
-	ErrNotFound     = &Error{Status: fasthttp.StatusNotFound, Detail: "Entity not found"}
+	ErrNoEventType  = NotFound("event type")
 )
 
 var codeOfStatus = map[int]string{
@@ -65,6 +65,11 @@ func (e *Error) Error() string {
 
 // Unwrap returns the error as a problem, from which the server learns its status.
 func (e *Error) Unwrap() error { return &problem.Problem{Status: e.Status, Message: e.Error()} }
+
+// NotFound returns the 404 for a kind of object that does not exist, or that the caller must not know of.
+func NotFound(kind string) *Error {
+	return &Error{Status: fasthttp.StatusNotFound, Detail: "there is no such " + kind}
+}
 
 // BadRequest returns a 400. An empty code means "generic_error".
 func BadRequest(code, detail string) *Error {

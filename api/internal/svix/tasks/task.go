@@ -86,11 +86,11 @@ func cancel(c *rest.Call) error {
 func find(c *rest.Call) (engine.Job, error) {
 	id, ok := fanout.TaskPrefix.Parse(c.PathValue("task"))
 	if !ok {
-		return engine.Job{}, rest.ErrNotFound
+		return engine.Job{}, rest.NotFound("task")
 	}
 	j, err := c.Engine.Jobs().Tasks().Get(c.Account, scope(c), id)
-	if err == nil && !isVisible(c, &j) {
-		err = rest.ErrNotFound
+	if errors.Is(err, fanout.ErrNotFound) || err == nil && !isVisible(c, &j) {
+		err = rest.NotFound("task")
 	}
 	return j, err
 }

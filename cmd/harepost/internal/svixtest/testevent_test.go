@@ -34,7 +34,7 @@ func TestTestEventNeedsPermissionAndEnabledEndpoint(t *testing.T) {
 	ep.As(app.CustomerToken(`"readOnly":true`)).Post("/send-test", ping).Is(403)
 	ep.As(org.NewApp().CustomerToken()).Post("/send-test", ping).NotFound()
 	for _, name := range []string{"hidden", "unknown"} {
-		ep.As(app.CustomerToken()).Post("/send-test", `{"eventType":%q}`, name).Is(404).Has(`{"detail":"Entity not found"}`)
+		ep.As(app.CustomerToken()).Post("/send-test", `{"eventType":%q}`, name).Is(404).Has(`{"detail":"there is no such event type"}`)
 	}
 	app.NewEndpoint(r.URL, `"disabled":true`).Post("/send-test", ping).Is(400).Mentions("disabled")
 	app.Read("/msg").Lists()

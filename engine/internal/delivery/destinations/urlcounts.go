@@ -1,9 +1,11 @@
 package destinations
 
 import (
+	"cmp"
 	"sync"
 	"time"
 
+	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/internal/delivery/schedbridge"
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/scheduler"
@@ -13,6 +15,9 @@ const (
 	// maxCountedKeys bounds the keys that countURLs reads. The URLs of a larger backlog are counted in part.
 	maxCountedKeys = 1 << 18
 	keysPerPage    = 4096
+
+	// maxCountedTurns bounds the deliveries in orders that it looks up. Each costs about as much as keysPerTurn keys.
+	maxCountedTurns, keysPerTurn = 10_000, 20
 )
 
 // urlCounts has the views of a lane's URLs, by hash. The scheduler has only a page of a URL's backlog on
@@ -24,7 +29,7 @@ type urlCounts struct {
 	err       error
 }
 
-// countURLs reads a lane's disk queue. Of the URLs that the scheduler does not know, the first few, those
+// countURLs reads a lane's disk queue and orders. Of the URLs that the scheduler does not know, the first few, those
 // with settings, and the URL wanted get their own views. The others count under the hash 0.
 func (s *Service) countURLs(st *state.State, l state.Lane, wanted uint64) urlCounts {
 	c := urlCounts{views: make(map[uint64]*scheduler.URLView), isPartial: true}
@@ -32,15 +37,18 @@ func (s *Service) countURLs(st *state.State, l state.Lane, wanted uint64) urlCou
 		c.views[v.URL] = &v
 	}
 	stored, maxViews := make(map[uint64]int), len(c.views)+MaxURLs
+	rowOf := func(url uint64) uint64 {
+		if c.views[url] == nil && len(c.views) >= maxViews && url != wanted && !s.hasSetting(l.Account, url) {
+			return 0
+		}
+		return url
+	}
 	for from := (state.Position{}); c.isPartial && c.err == nil && c.keys < maxCountedKeys; {
 		var page []state.Queued
 		page, from, c.isPartial, c.err = st.QueuedTo(l, 0, from, keysPerPage)
 		c.keys += len(page)
 		for _, q := range s.inspect().WithoutBusy(page) {
-			if c.views[q.URL] == nil && len(c.views) >= maxViews && q.URL != wanted && !s.hasSetting(l.Account, q.URL) {
-				q.URL = 0
-			}
-			if c.views[q.URL] == nil {
+			if q.URL = rowOf(q.URL); c.views[q.URL] == nil {
 				c.views[q.URL] = s.viewOfStored(l, q)
 			}
 			stored[q.URL]++
@@ -52,6 +60,14 @@ func (s *Service) countURLs(st *state.State, l state.Lane, wanted uint64) urlCou
 			v.Held = stored[url]
 		}
 	}
+	read, err := st.EachInOrders(l, maxCountedTurns, maxCountedKeys, func(id delivery.ID, url uint64) {
+		if url = rowOf(url); c.views[url] == nil {
+			c.views[url] = &scheduler.URLView{URL: url}
+		}
+		v := c.views[url]
+		v.Held, v.Waiting, c.keys = v.Held+1, cmp.Or(v.Waiting, scheduler.ID(id)), c.keys+keysPerTurn
+	})
+	c.keys, c.err = c.keys+read, cmp.Or(c.err, err)
 	return c
 }
 

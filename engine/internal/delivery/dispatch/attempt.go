@@ -109,7 +109,7 @@ var (
 	endpointDisabled = &ending{delivery.Rejected, delivery.OutcomeRejected, fanout.NotSentToDisabled}
 	unsubscribed     = &ending{delivery.Rejected, delivery.OutcomeRejected, "canceled: not sent, because the endpoint no longer subscribes to the message"}
 	appDeleted       = &ending{delivery.Canceled, delivery.OutcomeRejected, "canceled: the application was deleted"}
-	endpointDeleted  = &ending{delivery.Canceled, delivery.OutcomeRejected, "canceled: the endpoint was deleted"}
+	endpointDeleted  = &ending{delivery.Canceled, delivery.OutcomeRejected, fanout.NotSentToDeleted}
 	payloadGone      = &ending{delivery.Canceled, delivery.OutcomeRejected, "canceled: the payload has expired or was expunged"}
 	withheld         = &ending{delivery.Canceled, delivery.OutcomeRejected, "canceled: the transformation canceled the request"}
 )

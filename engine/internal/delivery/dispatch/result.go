@@ -178,7 +178,7 @@ func (a *attemptResult) Applied(entry *state.Entry) {
 	if a.filtered {
 		m.Filtered.Inc()
 	}
-	if a.withheld || a.isFailedTest {
+	if a.withheld || a.isFailedTest || entry.Attempted.Unsent {
 		m.CountEnd(status)
 	} else {
 		m.CountAttempt(a.outcome, status)

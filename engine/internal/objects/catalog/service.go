@@ -29,6 +29,9 @@ type Options struct {
 	// AppDeleted, if not nil, is called when an application may have been deleted. It must not block.
 	AppDeleted func(account.ID)
 
+	// EndpointDeleted, if not nil, is called when an endpoint may have been deleted. It must not block.
+	EndpointDeleted func(a account.ID, app, endpoint fanout.ID)
+
 	// EndpointMoved, if not nil, is called when an endpoint has got another URL.
 	EndpointMoved func(a account.ID, endpoint fanout.ID)
 }

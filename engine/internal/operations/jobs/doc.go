@@ -4,11 +4,12 @@
 // One worker, [Service.Task], advances the long-running operations in bounded steps, and waits for
 // each step to commit. A send therefore waits behind at most one step in the log. The worker serves
 // the accounts round-robin, and an operation whose step has failed pauses before its next step. There
-// are three kinds of operations:
+// are four kinds of operations:
 //
 //   - Jobs, which are stored in the state, so they resume after a restart or a change of leader.
 //   - The erasure of a deleted application's data, which resumes from a record that the deletion
 //     writes.
+//   - The cancellation of a deleted endpoint's messages, which resumes from the endpoint's record.
 //   - Requests whose caller waits for the ids of the changed deliveries. Such an operation ends when
 //     its caller stops waiting.
 //

@@ -90,6 +90,7 @@ func (s *Service) Task() runner.Task {
 		Step: func(ctx context.Context) (runner.Next, error) {
 			if !s.worker.has(allErasures{}) {
 				s.add(allErasures{}, s.searchErasures())
+				s.add(allDeletedEndpoints{}, s.searchDeletedEndpoints())
 			}
 			return runner.In(s.stepAll(ctx)), nil
 		},

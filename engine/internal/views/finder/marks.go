@@ -105,11 +105,14 @@ func (r *run) findDeliveries() {
 	r.noteSearched(place)
 }
 
-// offerDelivery adds d if a term is one of its marks, and reports whether the match is exact.
+// offerDelivery adds d if a term is one of its marks or a part of a send's URL, and reports whether the match is exact.
 func (r *run) offerDelivery(d *delivery.Delivery) bool {
 	field, isExact := r.result.Terms.Match(&search.Marks{
 		IdempotencyKey: d.IdempotencyKey, OrderingKey: d.OrderingKey, Traceparent: d.Traceparent, Labels: d.Labels,
 	})
+	if field == "" && d.Message.ID.IsZero() && slices.ContainsFunc(r.result.Terms, func(t search.Term) bool { return t.IsPartOfURL(d.Target) }) {
+		field = "url"
+	}
 	if field == "" {
 		return false
 	}

@@ -25,6 +25,16 @@ func TestTextFinderIgnoresASCIICaseAndEscapes(t *testing.T) {
 		{`"C:\\new"`, "\n", false},
 		{`\x\u12\u00e9\`, `\x\u12é\`, true},
 		{"", "a", false},
+		{`{"email":"jane@example.com"}`, `  "email": "jane@example.com"`, true},
+		{`{"email":"jane@example.com"}`, `mail": "jane`, true},
+		{"{\n  \"a\" : [ 1 , 2 ]\n}", `"a":[1,2]`, true},
+		{`{"a":"x \"y","b":"M\u00fcller"}`, `"b": "müller`, true},
+		{`{"name":"janedoe"}`, "jane doe", false},
+		{`{"name":"jane doe"}`, `"name": "janedoe"`, false},
+		{`{"list":"a,b"}`, "a, b", false},
+		{`{"list":"a, b"}`, "a,b", false},
+		{`[12]`, "[1 2]", false},
+		{`a, b`, "a,b", false},
 	} {
 		f, payload := newTextFinder(c.text), []byte(c.payload)
 		if got := f.isIn(payload); got != c.want || string(payload) != c.payload {

@@ -117,8 +117,8 @@ func (ev *event) addTo(hour, minute *bucket) {
 	case ev.Status.Dead() && !ev.Repeated:
 		hour.failed++
 		minute.failed++
-		fallthrough
-	case ev.Status.Dead(), ev.Status == delivery.Retrying, ev.Status == delivery.Delivered:
+	}
+	if !ev.Succeeded && !ev.Unsent && (ev.Status.Dead() || ev.Status == delivery.Retrying || ev.Status == delivery.Delivered) {
 		hour.failedAttempts++
 		minute.failedAttempts++
 	}

@@ -68,7 +68,9 @@ func (c *Collector) countCustomers(s *series, ev *event, isOwn bool) {
 	case ev.Succeeded:
 		delete(cc.suspects, ev.Endpoint)
 	case !ev.Test:
-		cc.failures.add(Subject{ev.Account, ev.Endpoint}, hourOf(ev.At), c.core.TrustedNow)
+		if !ev.Unsent {
+			cc.failures.add(Subject{ev.Account, ev.Endpoint}, hourOf(ev.At), c.core.TrustedNow)
+		}
 		if isOwn {
 			cc.putSuspect(ev.Endpoint, cc.suspects[ev.Endpoint].add(ev))
 		}

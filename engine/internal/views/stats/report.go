@@ -53,6 +53,9 @@ type Period struct {
 // Period returns the statistics of an account, or of Server. length is an hour, a day or a week.
 func (c *Collector) Period(a account.ID, length time.Duration) Period {
 	p := Period{Pending: c.pending(a), BucketLength: BucketLength}
+	if p.Pending > 0 { // a peak that was shown must not fall later
+		c.notePending(a, p.Pending, c.core.Now().UnixMilli())
+	}
 	var s series
 	var minutes minuteLog
 	c.locked(func() {

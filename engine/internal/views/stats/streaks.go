@@ -128,7 +128,7 @@ func (c *Collector) countResult(e *state.Entry) {
 	}
 	made := delivery.ReadAttempt(new(wire.NewReader(attempt)))
 	code, _, _ := strings.Cut(made.Error, ":")
-	if code == "expired" || code == "canceled" { // no request was due
+	if made.IsUnsent() {
 		return
 	}
 	if f == nil {

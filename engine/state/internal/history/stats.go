@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/state/internal/keys"
 	"github.com/harepost/harepost/engine/state/internal/pebbledb"
@@ -23,10 +24,10 @@ func (r Reader) Stats(a account.ID, app, endpoint fanout.ID, since, until time.T
 	list := hashOf(app, endpoint, "")
 	var sum, withheld pebbledb.Counts
 	err = r.read(a, func(v *view) {
-		v.countEntries(&sum, &withheld, list, from, wholeFrom)
+		v.countEntries(&sum, &withheld, list, endpoint, from, wholeFrom)
 		v.countMinutes(list.ofCanceled(), wholeFrom, wholeTo, func(int64) *pebbledb.Counts { return &withheld })
 		v.countMinutes(list, wholeFrom, wholeTo, func(int64) *pebbledb.Counts { return &sum })
-		v.countEntries(&sum, &withheld, list, wholeTo, to)
+		v.countEntries(&sum, &withheld, list, endpoint, wholeTo, to)
 		v.countWaiting(&stats, list, w, endpoint, r.inMemory)
 	})
 	stats.Success, stats.Fail, stats.Canceled = int64(sum[0]), int64(sum[attemptFailed]), int64(withheld[0])
@@ -50,21 +51,27 @@ func (r Reader) Hours(a account.ID, app, endpoint fanout.ID, first time.Time, n 
 }
 
 // countEntries adds the attempts in [from, to), which lies within one minute.
-func (v *view) countEntries(sum, withheld *pebbledb.Counts, list hash, from, to int64) {
+func (v *view) countEntries(sum, withheld *pebbledb.Counts, list hash, endpoint fanout.ID, from, to int64) {
 	if from >= to {
 		return
 	}
 	s := search{space: keys.SpaceAttemptIndex, list: list, classes: anyClass}
 	c := v.in(s.space)
 	for prefix := range s.series(c, keys.DayOf(from)) {
-		for range c.scan(withID(prefix, firstID(from)), withID(prefix, firstID(to)), true) {
+		for key := range c.scan(withID(prefix, firstID(from)), withID(prefix, firstID(to)), true) {
 			if class := prefix[listEnd]; class == canceledClass {
 				withheld[0]++
-			} else {
+			} else if class != attemptFailed || !v.isUnsent(c.idValue(), endpoint, lastID(key)) {
 				sum[class&attemptFailed]++
 			}
 		}
 	}
+}
+
+// isUnsent reports whether an attempt stands for no request. In the index, it has the class of a failure without a response.
+func (v *view) isUnsent(message delivery.ID, endpoint fanout.ID, id delivery.ID) bool {
+	at, _ := v.attempt(withID(endpointPrefix(keys.SpaceAttempt, v.account, message, endpoint), id), true) // the response may be the error
+	return at.isUnsent()
 }
 
 // countMinutes adds each counter in [from, to), which consists of whole minutes, to the sum for its time.

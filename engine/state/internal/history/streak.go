@@ -145,10 +145,10 @@ func (at *Attempt) showsFailure() bool {
 	if at.Status != fanout.Fail || at.hasRecord() && at.Record.Outcome == delivery.OutcomeRejected && at.HTTPStatus != 0 {
 		return false
 	}
-	code, _, _ := strings.Cut(at.errorText(), ":")
-	return code != codeCanceled
+	return !at.isUnsent()
 }
 
-// codeCanceled is the code of an attempt that has made no request. A stored error is its code, a colon,
-// and a text for people.
-const codeCanceled = "canceled"
+// isUnsent reports whether the attempt is listed as failed only because its delivery has ended without a request.
+func (at *Attempt) isUnsent() bool {
+	return at.Status == fanout.Fail && delivery.Attempt{Error: at.errorText()}.IsUnsent()
+}

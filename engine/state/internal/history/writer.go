@@ -119,8 +119,10 @@ func (w *Writer) PutAttempt(b *pebble.Batch, d *Delivery, url string, made *deli
 		list = list.ofCanceled()
 	}
 	w.key, w.value = appendCounterKey(w.key[:0], d.Account, list, id.UnixMilli()), n.Append(w.value[:0])
-	if err := b.Merge(w.key, w.value, nil); err != nil {
-		return err
+	if !at.isUnsent() {
+		if err := b.Merge(w.key, w.value, nil); err != nil {
+			return err
+		}
 	}
 
 	was := absent
