@@ -250,6 +250,11 @@ func (w *world) deleteEndpoint(rng *rand.Rand) {
 		w.call("DELETE", e.path(), nil, 204)
 		e.deleted = true
 		e.webhooks["endpoint.deleted"]++
+		for _, d := range w.entries {
+			if d.endpoint == e && d.pending() {
+				d.cancel()
+			}
+		}
 	}
 }
 

@@ -61,6 +61,7 @@ type attempt struct {
 	status int    // 0 without a response
 	cause  string // part of the error; "" after a success
 	manual bool
+	unsent bool // it ends the delivery without a request
 
 	final string // the status that it gives to a delivery whatever retries are left, or ""
 
@@ -148,7 +149,7 @@ func (d *entry) destination() *host {
 
 // ending returns the attempt that ends the delivery without a request, if one is justified now.
 func (d *entry) ending(now time.Time) (a attempt, ok bool) {
-	a = attempt{url: d.destination().url(), manual: d.resends > 0}
+	a = attempt{url: d.destination().url(), manual: d.resends > 0, unsent: true}
 	switch e := d.endpoint; {
 	case d.message == nil:
 		a.cause, a.final = "expired", deadLetter

@@ -295,11 +295,10 @@ func (w *world) checkStats(e *endpoint) {
 		if d.endpoint != e {
 			continue
 		}
-		want.Fail += d.cancels
 		for _, a := range d.attempts {
 			if a.succeeded() {
 				want.Success++
-			} else {
+			} else if !a.unsent {
 				want.Fail++
 			}
 		}

@@ -42,7 +42,8 @@ func (f *textFinder) isIn(payload []byte) bool {
 // hasAny reports whether a payload has one of the texts, as it is written or with its escapes resolved.
 func (f *textFinder) hasAny(payload []byte, texts ...[]byte) bool {
 	isInBuf := func(text []byte) bool { return bytes.Contains(f.buf, text) }
-	if f.buf = toLower(append(f.buf[:0], payload...)); slices.ContainsFunc(texts, isInBuf) {
+	f.buf = toLower(append(f.buf[:0], payload...))
+	if slices.ContainsFunc(texts, isInBuf) {
 		return true
 	}
 	if bytes.IndexByte(payload, '\\') < 0 {
