@@ -299,8 +299,8 @@ test("the retry policy is changed, and a number of attempts that was not named s
   await screenshot(page, "settings");
 });
 
-test("older jobs are listed and found", async (t) => {
-  const { page, api } = await open(t, "/jobs");
+test("older jobs, a send by a part of its URL, and a destination by its port are found", async (t) => {
+  const { page, api, send } = await open(t, "/jobs");
   const ids = [];
   for (let i = 10; i < 32; i++) ids.push((await api("POST", "/v1/deliveries/cancel", { filter: { label: `batch-${i}` } })).job_id);
   await visit(page, "/failures");
@@ -314,6 +314,12 @@ test("older jobs are listed and found", async (t) => {
   await seeRows(page, "Jobs", 1);
   await visit(page, `/search?q=${ids[0]}`);
   await see(rows(page, "Jobs"), "batch-10");
+
+  await send("delivered", `${url}/orders/137/paid`);
+  await visit(page, "/search?q=/orders/137");
+  await see(rows(page, "Deliveries"), "/orders/137/paid");
+  await visit(page, `/destinations?name=${new URL(url).host}`);
+  await seeRows(page, "Destinations", 1);
 });
 
 test("the panel covers no control of its list, and the first click on one counts", async (t) => {
