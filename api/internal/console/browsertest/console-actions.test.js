@@ -347,3 +347,14 @@ test("a key without a name is called the same in the settings and in the audit t
   await see(page.locator("[data-label='Changed by']"), name);
   await see(page.locator("[data-label=Object]"), name);
 });
+
+test("an error names the object that is missing, for both APIs", async (t) => {
+  const { page, api, confirm } = await open(t, "/event-types/gone");
+  await see(page, "This event type does not exist. It may have been deleted.");
+  await api("POST", "/v1/queues", { name: "mail" });
+  await visit(page, "/queues");
+  await button(page, "Delete mail").click();
+  await api("DELETE", "/v1/queues/mail");
+  await confirm("Delete queue");
+  await see(page, "This queue does not exist. It may have been deleted.");
+});

@@ -107,9 +107,7 @@ export function changesCheck(loaded, read) {
  */
 export function withLabels(labels) {
   /** @param {{loc: string[], msg: string}} problem */
-  const describe = ({ loc: [, field, key], msg }) => (field === "metadata" && key
-    ? `${labels[field]}: the value of ${key} ${msg}`
-    : `${labels[field] ?? field}: ${msg}`);
+  const describe = ({ loc: [, field], msg }) => `${labels[field] ?? field}: ${msg}`;
   return (error) => {
     if (!(error instanceof APIError) || error.status !== 422) throw error;
     throw new Error(error.body.detail.map(describe).join("; "));
