@@ -105,7 +105,7 @@ func TestSourcePurgeStopsIfMoreWereRefusedDuringItsQuestion(t *testing.T) {
 			"GET /v1/sources":              {fmt.Sprintf(sources, 2), fmt.Sprintf(sources, refused)},
 			"DELETE /v1/sources/s/refused": {`200 {"count":2}`},
 		})
-		term := startAtTerminal(t, 120, env, "sources", "purge", "s")
+		term := startAtTerminal(t, 120, env, "sources", "purge", "s", "--admin-token", "token-of-the-operator")
 		cmdtest.Eventually(t, "[y/N]", term.screen.String)
 		term.answer("y\n")
 		if status, screen := term.end(); status != want {

@@ -54,7 +54,7 @@ func nameMissing(r *web.Route) web.Handler {
 	collection, _, _ := strings.Cut(r.Path, "/{")
 	kind := strings.NewReplacer("ies", "y", "-", " ").Replace(path.Base(collection))
 	missing := &problem.Problem{
-		Status: fasthttp.StatusNotFound, Message: problem.ErrNotFound.Message, Detail: "there is no such " + strings.TrimSuffix(kind, "s"),
+		Status: fasthttp.StatusNotFound, Message: "not found", Detail: "there is no such " + strings.TrimSuffix(kind, "s"),
 	}
 	handle := r.Handle
 	return func(c *web.Call) error {
