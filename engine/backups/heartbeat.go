@@ -8,6 +8,7 @@ import (
 	"path"
 	"regexp"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -156,6 +157,21 @@ func (w *writer) beat(ctx context.Context) error {
 	}
 	w.lastBeat = name
 	return nil
+}
+
+// markEnd replaces the heartbeat at a stop, if the shipped log has grown since. Only a heartbeat tells a restore
+// that the newest parts are missing.
+func (w *writer) markEnd(ctx context.Context) error {
+	var shipped point
+	w.update(func(p *progress) { shipped = p.shipped })
+	previous := w.lastBeat
+	if strings.HasSuffix(previous, shipped.String()) {
+		return nil
+	}
+	if err := w.beat(ctx); err != nil {
+		return err
+	}
+	return w.removeBeat(ctx, previous)
 }
 
 // removeBeat deletes a heartbeat, unless name is empty.

@@ -203,6 +203,18 @@ func TestRestoreStopsAtAMissingOrDamagedPart(t *testing.T) {
 	}
 }
 
+func TestMissingLastPartIsALossAfterAStop(t *testing.T) {
+	withThreeBackups(t, func(t *testing.T, s *server, _ string) {
+		s.ship("a")
+		s.ship("b")
+		s.commit("c")
+		s.stop()
+		must.Equal(t, "incomplete with all parts", s.expectRestore(Want{}, "a b c").IsIncomplete, false)
+		must.NoError(t, os.Remove(s.lastPart()))
+		must.Equal(t, "incomplete without the last", s.expectRestore(Want{}, "a b").IsIncomplete, true)
+	})
+}
+
 func TestTornLastPartIsNoLossUntilAHeartbeatConfirmsIt(t *testing.T) {
 	withThreeBackups(t, func(t *testing.T, s *server, dir string) {
 		s.ship("a")

@@ -100,6 +100,8 @@ func (s *Scheduler) write(server context.Context, l lineage.Lineage) {
 		defer cancel()
 		if err := w.ship(last); err != nil {
 			s.Logger.Warn("the continuous backup lacks the last changes; the next start adds them", "error", err)
+		} else if err := w.markEnd(last); err != nil {
+			s.Logger.Warn("the backup target lacks the last heartbeat, so a restore would not notice the loss of the newest files", "error", err)
 		}
 	}
 	backingUp.Wait()
