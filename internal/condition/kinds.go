@@ -186,7 +186,7 @@ var (
 	DeadLetters = declare(Kind{"dead_letters", Warning, Account, false, "dead_letters", "Dead letters",
 		"Replay them once the receiver works, or purge them. Only those of the last 30 days are counted."})
 	MessagesRefused = declare(Kind{"messages_refused", Warning, Account, false, "send", "Messages refused",
-		"Correct the sender, and send again what was refused; the server's log names requests. This ends 24 hours after the last refusal."})
+		"Correct the sender, and send again what was refused; the server's log names requests. This is a notice 15 minutes after the last refusal, and ends after 24 hours."})
 	QueuePaused = declare(Kind{"queue_paused", Notice, Account, false, "queue", "Queue paused",
 		"Its deliveries start when the queue is resumed."})
 	LimitNear = declare(Kind{"limit_near", Warning, Account, false, "queue", "Near a limit",

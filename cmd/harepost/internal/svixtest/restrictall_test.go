@@ -139,6 +139,7 @@ func TestNoticeNamesTheRiskAndListsWhatTheSettingWouldBlock(t *testing.T) {
 
 	s.restart(restrictAll)
 	wantNotice("with the setting", false)
+	org.Admin().Read(detailed).Count(2).Mentions(literal.ID).Mentions(named.ID)
 	s.restart("--portal-egress-allow", "127.0.0.0/8")
 	wantNotice("if customers may reach the range", false)
 }

@@ -133,7 +133,7 @@ func (s *Service) reportEndpoint(sv *condition.Survey, cache *state.HistoryCache
 	r := s.newEndpointReport(sv, a, view, ep)
 	switch {
 	case awaitsApproval:
-		r.addUnapproved(&h)
+		r.addUnapproved(a, &h)
 	case h.Blocked:
 		r.add(condition.EndpointBlocked, h.BlockedSince, &h, r.command("endpoints order show"),
 			"is blocked by its message %s, which has failed permanently (%s)%s", h.Cause.Message, causeText(h.Cause), waitingText(h.Waiting))

@@ -54,6 +54,16 @@ func (s *Service) UnrestrictedReporter(ranges string) condition.Reporter {
 	}
 }
 
+// UnapprovedReporter returns the condition.Reporter for a server with --restrict-endpoints. It makes the same
+// list on request, so that a user who has missed it before an upgrade gets no false all-clear.
+func (s *Service) UnapprovedReporter(sv *condition.Survey) error {
+	if sv.Wanted != condition.EndpointsUnrestricted {
+		return nil
+	}
+	_, err := s.previewRestriction(sv)
+	return err
+}
+
 // previewRestriction adds a condition for each endpoint that the setting would block, and sums them up.
 func (s *Service) previewRestriction(sv *condition.Survey) (summary string, err error) {
 	ctx, cancel := context.WithTimeout(s.core.Context(), previewTime)
@@ -110,7 +120,7 @@ func (s *Service) reportWouldBeBlocked(sv *condition.Survey, a account.ID, view 
 	r.subject.IsCustomer = false // the decision is the company's
 	sv.Add(condition.Condition{
 		Kind: condition.EndpointsUnrestricted, Subject: r.subject, Since: ep.CreatedAt,
-		Cause:   r.name + " would be blocked by --restrict-endpoints.",
+		Cause:   r.name + " has a URL that --restrict-endpoints blocks until it is approved.",
 		Advice:  "If you trust the URL, approve it: `" + r.command("endpoints update"+inAccount) + " --target URL --trust-target`.",
 		Command: r.command("endpoints get" + inAccount),
 	})
@@ -139,12 +149,13 @@ func (s *Service) awaitsApproval(a account.ID, ep *fanout.Endpoint, h *customer.
 }
 
 // addUnapproved reports an endpoint that awaits approval as the company's trouble, not as its customer's.
-func (r endpointReport) addUnapproved(h *customer.Health) {
+func (r endpointReport) addUnapproved(a account.ID, h *customer.Health) {
 	r.subject.IsCustomer = false
 	r.survey.Add(condition.Condition{
 		Kind: condition.EndpointFailing, Subject: r.subject, Since: h.FailingSince, Count: h.Waiting, Code: h.Cause.Code,
-		Cause:   r.name + " is in your own network, but its URL is not approved" + waitingText(h.Waiting) + ".",
-		Advice:  "If you trust the URL, approve it: `" + r.command("endpoints update") + " --target URL --trust-target`.",
+		Cause: r.name + " is in your own network, but its URL is not approved" + waitingText(h.Waiting) + ".",
+		Advice: "If you trust the URL, approve it: `" + r.command("endpoints update --account-id "+a.String()) + " --target URL --trust-target`. " +
+			"Its messages then arrive with their next retries.",
 		Command: r.command("endpoints get"),
 	})
 }
