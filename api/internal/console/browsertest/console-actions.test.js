@@ -114,6 +114,8 @@ test("a form keeps what another user has saved, or reports the conflict", async 
   await api("PUT", "/v1/schedules/sync", { ...YEARLY, send: { target: url, headers: { "X-A": "1", "X-Gone": "1" }, body: "old" } });
   await visit(page, "/schedules/sync/edit");
   await api("PATCH", "/v1/schedules/sync", { send_change: { target: `${url}/theirs`, headers: { "X-B": "2" }, delivery: { max_attempts: 3 } } });
+  await api("PATCH", "/v1/schedules/sync", { timezone: "Europe/Berlin" });
+  await page.locator("input[name=cron]").fill("0 5 29 2 *");
   await field(page, "Body").fill("mine");
   await field(page, "Headers").fill("X-A: mine");
   await field(page, "Timeout (s)").fill("20");
@@ -122,6 +124,8 @@ test("a form keeps what another user has saved, or reports the conflict", async 
   const { target, body, headers, delivery } = (await api("GET", "/v1/schedules/sync?include=payload")).send;
   assert.deepEqual([target, body, delivery.max_attempts, delivery.timeout_ms], [`${url}/theirs`, "mine", 3, 20_000]);
   assert.deepEqual([headers["X-A"], headers["X-B"], headers["X-Gone"]], ["mine", "2", undefined]);
+  const { cron, timezone } = await api("GET", "/v1/schedules/sync");
+  assert.deepEqual([cron, timezone], ["0 5 29 2 *", "Europe/Berlin"]);
 
   /** Expects that the first Save reports another user's change, and that the second replaces it. */
   async function check(theirs) {

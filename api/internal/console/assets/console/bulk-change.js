@@ -46,6 +46,7 @@ const deliveries = (n) => count(n, "delivery", "deliveries");
 function readChange({ from = "", to = "", headers = "", removed = "", when, not_before, replay }) {
   const prefix = { from: from.trim(), to: to.trim() };
   if (!prefix.from !== !prefix.to) throw new FieldError(prefix.from ? "to" : "from", "Enter both URLs, or neither.");
+  if (when === "at" && Date.parse(not_before) < Date.now()) throw new FieldError("not_before", "This time is in the past. To send immediately, choose Now.");
   const set = readHeaders(headers);
   refuseHiddenHeaders("headers", set);
   const changed = { ...Object.fromEntries((readNames(removed) ?? []).map((name) => [name, null])), ...set };

@@ -146,7 +146,8 @@ async function change({ id }, values, initial) {
     withRealURLs(applyEdits((await loadSchedule(id)).send, readSend(initial), readSend(values)));
   return api.patch(path`/schedules/${id}`, {
     ...(edited("description") && { description }),
-    ...(edited("cron", "timezone") && { cron, timezone }),
+    ...(edited("cron") && { cron }),
+    ...(edited("timezone", ...(/TZ=/i.test(initial.cron) ? ["cron"] : [])) && { timezone }), // the old cron may have named the zone
     ...(edited("skip_if_pending") && { skip_if_pending }),
     ...(send && { send }),
   });

@@ -29,6 +29,7 @@ import { payloadOffer, payloadText } from "./payloads.js";
 const limit = 50;
 
 const advice = "A name or URL may be partial, but an ID, event ID, tag, key, label or trace ID must be whole. " +
+  "A part of a send's URL needs a slash, as in /orders. " +
   "To find one application's message, add the application: acme ord_123.";
 
 /**

@@ -44,6 +44,9 @@ function readPolicy(values) {
   const statuses = readNames(values.retry_on) ?? [];
   const wrong = statuses.find((status) => !/^4\d\d$/.test(status));
   if (wrong) throw new FieldError("retry_on", `${wrong} is not a status from 400 to 499.`);
+  if (values.backoff !== "fixed" && Number(values.max_delay_ms) < Number(values.base_delay_ms)) {
+    throw new FieldError("max_delay_ms", "It must not be shorter than the first delay.");
+  }
   return {
     ...(values.max_attempts && { max_attempts: Number(values.max_attempts) }),
     ...Object.fromEntries(["base_delay_ms", "max_delay_ms", "timeout_ms"].map((name) => [name, Math.round(Number(values[name]) * 1000)])),
