@@ -31,7 +31,7 @@ test("a replay sends only the messages that its dialog has counted", async (t) =
   for (const [choice, add, counted] of [
     ["Failed, or still being retried", fail, 1],
     ["Missed: never sent to this endpoint", miss, 1],
-    ["All that failed for good or was missed", fail, 3], // with the two that came too late
+    ["All that has finally failed or was missed", fail, 3], // with the two that came too late
     ["Sent before, even if they arrived", send, 7],
   ]) {
     await add();

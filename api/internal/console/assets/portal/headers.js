@@ -34,7 +34,7 @@ async function edit(endpoint, old) {
     if (twin && JSON.stringify(twin) !== known) {
       known = JSON.stringify(twin);
       throw new Error(`Nothing was saved, because the endpoint already has ${twin.name} with ` +
-        `${twin.value === undefined ? "a hidden value" : `the value ${twin.value}`}. Save again to replace that value for good.`);
+        `${twin.value === undefined ? "a hidden value" : `the value ${twin.value}`}. Save again to replace that value permanently.`);
     }
     await app.patch(routeOf(endpoint), { headers: { [name.trim()]: value } });
   }
@@ -53,7 +53,7 @@ async function remove(endpoint, { name, value }) {
     title: "Remove this header?", submit: "Remove", danger: true,
     onSubmit: () => app.patch(routeOf(endpoint), { headers: { [name]: null } }),
   }, restrictionWarning(endpoint, "Removing a header"), h("p", {}, "Requests to this endpoint will not include ", h("code", {}, name), ".",
-    value === undefined && " Its hidden value is deleted for good."));
+    value === undefined && " Its hidden value is deleted permanently."));
   if (!done) return;
   await reload();
   toast("The header is removed.");

@@ -145,7 +145,7 @@ const choices = {
     "Messages that had a failed attempt in the period and have not arrived, also older ones. They are sent now, so repair the receiver first."],
   "replay-missing": ["Missed: never sent to this endpoint",
     "Messages that were created in the period, but before the endpoint was added or while it was disabled."],
-  "catch-up": ["All that failed for good or was missed", missedText],
+  "catch-up": ["All that has finally failed or was missed", missedText],
   "bulk-replay": ["Sent before, even if they arrived", "Messages that were created in the period."],
 };
 
