@@ -353,7 +353,7 @@ func (h *modelLog) attempt(m *modelDelivery) {
 	}
 	h.add(cmd)
 	m.status, m.updated, m.due = status, h.now, c.NextDue
-	m.attempts, m.replayDue = append(m.attempts, record), 0
+	m.attempts = append(m.attempts, record)
 	if status.Final() {
 		h.live = slices.DeleteFunc(h.live, func(l *modelDelivery) bool { return l == m })
 		if !(status.Dead() && !m.rec.SkipFailed && m.rec.Queue == "") && !slices.Contains(h.deleted, c.Account) {

@@ -83,10 +83,18 @@ func (a *SvixAPI) Create(ctx context.Context, uid string, targets []string) erro
 	return err
 }
 
-// createEndpoint creates an endpoint, and approves its URL, which may be a private one.
+// createEndpoint creates an endpoint. It approves the URL only if the server asks for that, because only
+// Harepost has that field.
 func (a *SvixAPI) createEndpoint(ctx context.Context, app string, index int, target string) error {
-	body := fmt.Appendf(nil, `{"url":%q,"uid":"e%d","trustUrl":true}`, target, index)
-	return a.call(ctx, fasthttp.MethodPost, "/api/v1/app/"+app+"/endpoint", body, fasthttp.StatusCreated)
+	var created struct{ NeedsApproval bool }
+	path, members := "/api/v1/app/"+app+"/endpoint", fmt.Sprintf(`"url":%q,"uid":"e%d"`, target, index)
+	err := a.fetch(ctx, fasthttp.MethodPost, path, []byte("{"+members+"}"), &created, fasthttp.StatusCreated)
+	isRefused := err != nil && strings.Contains(err.Error(), "trustUrl")
+	if !isRefused && !created.NeedsApproval {
+		return err
+	}
+	approved := []byte("{" + members + `,"trustUrl":true}`)
+	return a.call(ctx, fasthttp.MethodPut, fmt.Sprintf("%s/e%d", path, index), approved, fasthttp.StatusOK, fasthttp.StatusCreated)
 }
 
 // SetFilter gives an application's first endpoint a filter, which only Harepost has.
