@@ -57,7 +57,7 @@ func (h *modelLog) amendOne(c *command.Amend, m *modelDelivery) (edited, moved b
 	if m.status.Dead() {
 		h.controlOne(&command.Control{Kind: job.Replay, At: c.At}, m)
 		if a.Due > c.At {
-			m.due, m.turn = a.Due, max(m.turn, a.Due)
+			m.due, m.turn, m.replayDue = a.Due, max(m.turn, a.Due), a.Due
 		}
 		return edited, false
 	}

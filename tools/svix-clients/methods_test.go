@@ -177,6 +177,7 @@ func (c *tour) recovery() {
 	c.failing.Store(false)
 	task := must(api.Recover(c.ctx, app, endpoint, models.RecoverIn{Since: time.Now().Add(-time.Hour)}, nil))
 	c.equal(string(task.Task), "endpoint.recover")
+	must(c.MessageAttempt.Resend(c.ctx, app, id, endpoint, nil)) // a recovery leaves out test events
 	c.receive(id)
 	c.equal(c.awaitAttempt(id, 2).Status, models.MESSAGESTATUS_SUCCESS)
 	c.equal(*must(api.GetStats(c.ctx, app, endpoint, nil)), models.EndpointStats{Success: 3, Fail: 1})
@@ -184,7 +185,7 @@ func (c *tour) recovery() {
 	later := time.Now().Add(time.Hour) // so that nothing is sent
 	c.equal(string(must(api.ReplayMissing(c.ctx, app, endpoint, models.ReplayIn{Since: later}, nil)).Task), "endpoint.replay")
 	c.equal(string(must(api.BulkReplay(c.ctx, app, endpoint, models.BulkReplayIn{Since: later}, nil)).Task), "endpoint.bulk-replay")
-	c.equal(must(c.BackgroundTask.Get(c.ctx, task.Id)).Data["messagesSent"], any(1.0))
+	c.equal(must(c.BackgroundTask.Get(c.ctx, task.Id)).Data["messagesSent"], any(0.0))
 	c.equal(len(must(c.BackgroundTask.List(c.ctx, &svix.BackgroundTaskListOptions{Task: &task.Task})).Data) > 0, true)
 }
 

@@ -139,6 +139,7 @@ const failed = await endpoint.sendExample("shop", "erp", { eventType: "order.pai
 equal((await awaitAttempt(failed.id, 1, example)).responseStatusCode, 500);
 receiverStatus = 200;
 equal((await endpoint.recover("shop", "erp", { since: shop.createdAt })).task, "endpoint.recover");
+await messageAttempt.resend("shop", failed.id, "erp"); // a recovery leaves out test events
 equal((await awaitAttempt(failed.id, 2, example)).status, 0);
 equal(await endpoint.getStats("shop", "erp"), { success: 3, fail: 1, pending: 0, sending: 0, canceled: 0 });
 
