@@ -13,8 +13,8 @@ import (
 
 	"github.com/harepost/harepost/cmd/harepost/internal/datadir"
 	"github.com/harepost/harepost/cmd/harepost/internal/envvar"
-	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 	"github.com/harepost/harepost/internal/pasted"
+	"github.com/harepost/harepost/internal/phrase"
 	"github.com/harepost/harepost/internal/weburl"
 )
 
@@ -42,7 +42,7 @@ func formerSpellings(path string) []string {
 
 // moveAdvice says how to move the content of a directory. The target may exist, as a volume does.
 func moveAdvice(from, to string) string {
-	from, to = terminal.ShellWord(absolute(from)), terminal.ShellWord(absolute(to))
+	from, to = phrase.Word(absolute(from)), phrase.Word(absolute(to))
 	return fmt.Sprintf("with the server stopped, run `mkdir -p %s && mv %s/* %s`", to, from, to)
 }
 

@@ -16,8 +16,8 @@ import (
 
 	"github.com/harepost/harepost/cmd/harepost/internal/datadir"
 	"github.com/harepost/harepost/cmd/harepost/internal/envvar"
-	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 	"github.com/harepost/harepost/cmd/harepost/internal/version"
+	"github.com/harepost/harepost/internal/phrase"
 	"github.com/harepost/harepost/internal/timezone"
 	"github.com/harepost/harepost/transport"
 )
@@ -67,12 +67,12 @@ func (srv *Server) addresses() []string {
 func (srv *Server) curl(path string) string {
 	const curl = "curl -sS "
 	if a := srv.listeners.address(); !a.IsValid() {
-		return curl + "--unix-socket " + terminal.ShellWord(srv.listeners.unix.Addr().String()) + " http://localhost" + path
+		return curl + "--unix-socket " + phrase.Word(srv.listeners.unix.Addr().String()) + " http://localhost" + path
 	}
 	if srv.listeners.cert == nil {
 		return curl + srv.URL() + path
 	}
-	options := "--cacert " + terminal.ShellWord(srv.cfg.TLSCert) + " "
+	options := "--cacert " + phrase.Word(srv.cfg.TLSCert) + " "
 	url, err := neturl.Parse(srv.URL())
 	leaf := srv.listeners.cert.current.Load().Leaf
 	if err == nil && leaf.VerifyHostname(url.Hostname()) != nil && len(leaf.DNSNames) > 0 {

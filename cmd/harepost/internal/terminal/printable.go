@@ -59,14 +59,3 @@ func escapeHidden(s string, escape func(rune) string) string {
 	}
 	return b.String() + s[copied:]
 }
-
-// ShellWord quotes s if a shell would split or expand it.
-func ShellWord(s string) string {
-	odd := func(r rune) bool {
-		return (r < 'a' || r > 'z') && (r < 'A' || r > 'Z') && (r < '0' || r > '9') && !strings.ContainsRune("/._-:@%+=,", r)
-	}
-	if s != "" && !strings.ContainsFunc(s, odd) {
-		return s
-	}
-	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
-}
