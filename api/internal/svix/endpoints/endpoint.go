@@ -60,7 +60,7 @@ func get(c *rest.Call) error {
 func create(c *rest.Call) error {
 	e, err := readNew(c, c.Body())
 	if err == nil && !e.Polling {
-		err = findReach(c, &e.Target).check(c, &e, "url")
+		err = findReach(c, &e.Target).check(c, &e)
 	}
 	if err != nil {
 		return err
@@ -163,7 +163,7 @@ func update(c *rest.Call, upsert bool, asked restriction, change func(*rest.Call
 		if e.Target == old.Target || e.Polling {
 			return nil
 		}
-		return asked.reach.check(c, e, "url")
+		return asked.reach.check(c, e)
 	})
 	if err == nil {
 		c.WarnOfErasedUID(old.UID, e.UID)

@@ -13,6 +13,8 @@ type reach struct {
 	needsApproval            bool // at the call's application
 }
 
+const outOfReach = "is out of the server's reach: "
+
 // findReach resolves a new name, but never for a customer, who could keep the account's lookups busy.
 func findReach(c *rest.Call, t *engine.Target) (r reach) {
 	if t.Host == "" {
@@ -28,16 +30,16 @@ func findReach(c *rest.Call, t *engine.Target) (r reach) {
 
 // check refuses the new URL of an endpoint if no message would arrive there. A backend may show the error to
 // its customer, so it names addresses and settings only for a URL that the company has approved.
-func (r reach) check(c *rest.Call, e *fanout.Endpoint, field string) error {
+func (r reach) check(c *rest.Call, e *fanout.Endpoint) error {
 	const public = "must have a public address and a port of HTTP, or no message would arrive"
 	isRestricted := e.ByCustomer || r.needsApproval && !e.Approved && !e.Trusted
 	switch {
 	case isRestricted && r.ifRestricted == "", !isRestricted && r.ifApproved == "":
 		return nil
 	case c.ByCustomer():
-		return rest.Invalid(public, "body", field)
+		return rest.Invalid(public, "body", "url")
 	case isRestricted:
-		return rest.Invalid(public+`; if the URL is your own, approve it with "trustUrl":true, or --trust-target on the command line`, "body", field)
+		return rest.Invalid(public+`; if the URL is your own, approve it with "trustUrl":true, or --trust-target on the command line`, "body", "url")
 	}
-	return rest.Invalid("is out of the server's reach: "+r.ifApproved, "body", field)
+	return rest.Invalid(outOfReach+r.ifApproved, "body", "url")
 }

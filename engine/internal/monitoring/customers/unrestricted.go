@@ -116,14 +116,18 @@ func (s *Service) eachUnapproved(a account.ID, visit func(account.ID, *catalog.V
 }
 
 func (s *Service) reportWouldBeBlocked(sv *condition.Survey, a account.ID, view *catalog.View, ep *fanout.Endpoint) {
-	r, inAccount := s.newEndpointReport(sv, a, view, ep), " --account-id "+a.String()
+	r := s.newEndpointReport(sv, a, view, ep)
 	r.subject.IsCustomer = false // the decision is the company's
 	sv.Add(condition.Condition{
 		Kind: condition.EndpointsUnrestricted, Subject: r.subject, Since: ep.CreatedAt,
 		Cause:   r.name + " has a URL that --restrict-endpoints blocks until it is approved.",
-		Advice:  "If you trust the URL, approve it: `" + r.command("endpoints update"+inAccount) + " --target URL --trust-target`.",
-		Command: r.command("endpoints get" + inAccount),
+		Advice:  r.approvalAdvice(a),
+		Command: r.command("endpoints get --account-id " + a.String()),
 	})
+}
+
+func (r endpointReport) approvalAdvice(a account.ID) string {
+	return "If you trust the URL, approve it: `" + r.command("endpoints update --account-id "+a.String()) + " --target URL --trust-target`."
 }
 
 // needsPrivateAddress reports whether only a request that is not restricted can reach ep, or its token URL.
@@ -153,9 +157,8 @@ func (r endpointReport) addUnapproved(a account.ID, h *customer.Health) {
 	r.subject.IsCustomer = false
 	r.survey.Add(condition.Condition{
 		Kind: condition.EndpointFailing, Subject: r.subject, Since: h.FailingSince, Count: h.Waiting, Code: h.Cause.Code,
-		Cause: r.name + " is in your own network, but its URL is not approved" + waitingText(h.Waiting) + ".",
-		Advice: "If you trust the URL, approve it: `" + r.command("endpoints update --account-id "+a.String()) + " --target URL --trust-target`. " +
-			"Its messages then arrive with their next retries.",
+		Cause:   r.name + " is in your own network, but its URL is not approved" + waitingText(h.Waiting) + ".",
+		Advice:  r.approvalAdvice(a) + " Its messages then arrive with their next retries.",
 		Command: r.command("endpoints get"),
 	})
 }
