@@ -3,7 +3,6 @@ package engine
 import (
 	"time"
 
-	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/state"
 )
@@ -26,9 +25,5 @@ func (in intake) NextID(now time.Time) DeliveryID { return in.ids.next(now) }
 
 // probeEndpoint implements messages.Options.Probe.
 func (e *Engine) probeEndpoint(a AccountID, endpoint fanout.ID) {
-	e.dispatcher().Probe(laneOfEndpoint(a, endpoint))
-}
-
-func laneOfEndpoint(a AccountID, endpoint fanout.ID) state.Lane {
-	return state.Lane{Account: a, Destination: delivery.FlowDestination(fanout.EndpointPrefix.Format(endpoint))}
+	e.dispatcher().Probe(state.LaneOfEndpoint(a, endpoint))
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io"
 
+	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/meter"
 	"github.com/harepost/harepost/engine/internal/views/stats"
@@ -18,7 +19,7 @@ func (e *Engine) registerGauges() {
 	gauge("harepost_attempts_in_flight", func() float64 { return float64(m.InFlight.Load()) })
 	gauge("harepost_company_dead_letters_total", func() float64 { return float64(m.Dead.Load()) })
 	gauge("harepost_jobs_running", func() float64 { return float64(e.state().CountRunningJobs()) })
-	gauge("harepost_deliveries_pending", func() float64 { return float64(e.state().Pending()) })
+	gauge("harepost_deliveries_pending", func() float64 { return float64(e.state().ShownPending(account.All)) })
 	gauge("harepost_deliveries_in_memory", func() float64 { return float64(e.state().InMemory()) })
 	gauge("harepost_data_bytes", func() float64 {
 		u, _ := e.DiskUsage() // zero once the engine is closed

@@ -38,7 +38,13 @@ type (
 const NeverReplayed = history.NeverReplayed
 
 // History returns the reader of messages and their attempts.
-func (s *State) History() HistoryReader { return history.NewFilteredReader(s.db, s.filter) }
+func (s *State) History() HistoryReader {
+	r := history.NewFilteredReader(s.db, s.filter)
+	if len(s.deleted.load()) == 0 {
+		return r
+	}
+	return r.WithEnded(func(a account.ID, endpoint fanout.ID) bool { return s.IsShownAsCanceled(LaneOfEndpoint(a, endpoint)) })
+}
 
 // SelectMessages returns the next messages that a job resends to an endpoint; see
 // [history.Reader.Select].

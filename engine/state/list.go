@@ -29,6 +29,11 @@ const (
 // after the given id, or at the newest delivery if after is zero. It examines a bounded number of
 // rows, so a filtered page may be short although more follow.
 func (s *State) List(a account.ID, f *delivery.Filter, after delivery.ID, limit int) (delivery.Page, error) {
+	return s.listWith(lister{filter: f, limit: limit, deleted: s.deleted.load()}, a, after)
+}
+
+// ListAsStored is List without the effect of [State.ShowAsCanceled].
+func (s *State) ListAsStored(a account.ID, f *delivery.Filter, after delivery.ID, limit int) (delivery.Page, error) {
 	return s.listWith(lister{filter: f, limit: limit}, a, after)
 }
 
@@ -37,7 +42,7 @@ func (s *State) ListOldestFirst(a account.ID, f *delivery.Filter, after delivery
 	if a == account.All {
 		return delivery.Page{}, errors.New("state: a list of all accounts goes newest first")
 	}
-	return s.listWith(lister{filter: f, limit: limit, ascending: true}, a, after)
+	return s.listWith(lister{filter: f, limit: limit, ascending: true, deleted: s.deleted.load()}, a, after)
 }
 
 func (s *State) listWith(l lister, a account.ID, after delivery.ID) (delivery.Page, error) {
@@ -55,6 +60,7 @@ type lister struct {
 	lower     delivery.ID // inclusive
 	upper     delivery.ID // exclusive
 
+	deleted deletionTimes
 	dir     *Directory
 	snap    *pebble.Snapshot
 	sources sourceHeap
@@ -73,7 +79,7 @@ func (l *lister) list(s *State, a account.ID, after delivery.ID) (err error) {
 	}
 	// Read memory before taking the snapshot. A delivery that moves to Pebble in between then
 	// appears in both, and is never missed.
-	if l.filter.Wants(delivery.Queued) {
+	if l.reads(delivery.Queued) {
 		l.addInMemory(&s.inMemory, a)
 	}
 	l.dir, l.snap = s.dir, s.db.NewSnapshot()
@@ -128,6 +134,11 @@ func (l *lister) pass(id delivery.ID) {
 	l.lower = id
 }
 
+// reads reports whether the deliveries that are stored with a status can pass the filter.
+func (l *lister) reads(st delivery.Status) bool {
+	return l.filter.Wants(st) || !st.Final() && len(l.deleted) > 0 && l.filter.Wants(delivery.Canceled)
+}
+
 func (l *lister) contains(id delivery.ID) bool {
 	return compareIDs(id, l.lower) >= 0 && compareIDs(id, l.upper) < 0
 }
@@ -136,7 +147,7 @@ func (l *lister) contains(id delivery.ID) bool {
 // a finished delivery says roughly when it last changed.
 func (l *lister) lowerOf(p *keys.Place) delivery.ID {
 	switch accepted := delivery.FirstID(l.changedSince().Add(-keys.LateAfter)); {
-	case !l.filter.Wants(p.Status), p.Late && p.Day < l.firstDay():
+	case !l.reads(p.Status), p.Late && p.Day < l.firstDay():
 		return lastID
 	case p.Status.Final() && !p.Late && compareIDs(accepted, l.lower) > 0:
 		return accepted
@@ -274,7 +285,7 @@ func (l *lister) run() error {
 			}
 			return nil
 		}
-		d, size, err := l.sources[0].view(l.snap)
+		d, size, err := l.sources[0].view(l)
 		if err != nil {
 			return err
 		}

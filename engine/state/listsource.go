@@ -87,14 +87,14 @@ func (s *source) close() (err error) {
 }
 
 // view decodes the current delivery, and returns the size of its stored row.
-func (s *source) view(snap *pebble.Snapshot) (d delivery.Delivery, size int, err error) {
+func (s *source) view(l *lister) (d delivery.Delivery, size int, err error) {
 	var w delivery.Row
 	if s.inMemory != nil {
 		w = delivery.Row{UpdatedAt: s.place.ID.UnixMilli(), Record: s.inMemory[0].record}
-	} else if w, size, err = s.row(snap); err != nil {
+	} else if w, size, err = s.row(l.snap); err != nil {
 		return d, 0, fmt.Errorf("row of %s: %w", s.place.ID, err)
 	}
-	d, err = delivery.View(s.place.Status, &w)
+	d, err = l.deleted.view(s.place.Status, &w)
 	return d, size, err
 }
 

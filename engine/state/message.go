@@ -227,7 +227,8 @@ var cancelReasons = map[command.Kind]string{
 }
 
 // noteCanceled reports that a delivery was canceled. Its reason becomes a failed attempt, so that
-// the lists show it and a recovery finds it.
+// the lists show it and a recovery finds it. No command reads that text, so nodes of different
+// releases may word it differently.
 func (mw *messageWriter) noteCanceled(b *writeBatch, w *delivery.Row, from origin) error {
 	d, err := mw.describeRow(w, from)
 	if d == nil {
@@ -268,6 +269,9 @@ func (mw *messageWriter) noteAttempt(b *writeBatch, c *command.Attempt, w *deliv
 	mw.attempted, mw.attemptedTest = d.Endpoint, mw.record.Message.Test
 	r := wire.NewReader(c.Record)
 	attempt := delivery.ReadAttempt(&r) // validated with the command
+	if from == fromCanceled && attempt.IsUnsent() {
+		return nil // the cancellation has left its own reason
+	}
 	attempt.ResponseBody, attempt.NextAttemptAt = c.Response, time.UnixMilli(c.NextDue).UTC()
 	retrying := c.Status == delivery.Retrying && from != fromCanceled
 	if len(c.Request) > 0 {
@@ -280,7 +284,7 @@ func (mw *messageWriter) noteAttempt(b *writeBatch, c *command.Attempt, w *deliv
 
 // WaitingAt returns the in-memory deliveries to an endpoint.
 func (s *State) WaitingAt(a account.ID, endpoint fanout.ID) []WaitingMessage {
-	lane := delivery.FlowDestination(fanout.EndpointPrefix.Format(endpoint))
+	lane := LaneOfEndpoint(a, endpoint).Destination
 	return s.inMemory.waiting(a, func(y *InMemory) (fanout.ID, bool) { return endpoint, y.Accept.Destination == lane })
 }
 

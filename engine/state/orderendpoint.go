@@ -4,7 +4,6 @@ import (
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/delivery"
-	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/stored/inorder"
 	"github.com/harepost/harepost/engine/internal/stored/record"
 )
@@ -21,7 +20,7 @@ func (s *State) OrderOfEndpoint(a account.ID, endpoint [20]byte) (line inorder.L
 	}
 	h := &row.heads[0]
 	line = inorder.Line{Head: h.id, Blocked: h.held, Release: command.ReleaseOrder{Account: a, Number: h.number, Hash: k.Hash}}
-	waiting, counted := s.backlogs.turnsOf(Lane{a, delivery.FlowDestination(fanout.EndpointPrefix.Format(endpoint))})
+	waiting, counted := s.backlogs.turnsOf(LaneOfEndpoint(a, endpoint))
 	line.Waiting = int(waiting)
 	if !counted {
 		line.Waiting, err = s.WaitingBehind(a, inorder.KeyOf(endpoint), inorder.MaxCounted)

@@ -110,6 +110,7 @@ type State struct {
 	jobs     jobs
 	inMemory inMemorySet
 	backlogs backlogs
+	deleted  deletedEndpoints
 	erased   atomic.Uint64 // see State.Erased
 	pending  atomic.Int64  // deliveries that are not final
 

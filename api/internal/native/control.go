@@ -97,7 +97,7 @@ type dryRunJSON struct {
 func (h *Handlers) beginDryRun(c *web.Call, f *filter) {
 	c.Reads = true
 	if f.AsOf.IsZero() {
-		f.AsOf = h.Engine.Jobs().AsOf(f.Since)
+		f.AsOf = h.Engine.Jobs().AsOf(c.Context, f.Since)
 	}
 }
 

@@ -50,7 +50,7 @@ type countJSON struct {
 func count(c *rest.Call, sel fanout.Selection, from delivery.ID) error {
 	c.Reads, c.ResponseStored = true, true
 	if sel.AsOf.IsZero() {
-		sel.AsOf = c.Engine.Jobs().AsOf(sel.Since)
+		sel.AsOf = c.Engine.Jobs().AsOf(c.Context, sel.Since)
 	}
 	n, err := c.Engine.Jobs().Tasks().Count(c.Account, sel, from)
 	if err != nil {

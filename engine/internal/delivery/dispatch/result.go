@@ -196,11 +196,9 @@ func (a *attemptResult) Applied(entry *state.Entry) {
 	}
 }
 
-// Finish ignores the error: the next leader repeats an attempt that was not recorded.
-func (a *attemptResult) Finish(error) { a.release() }
-
-// release returns a to the pool.
-func (a *attemptResult) release() {
+// Finish returns a to the pool. It ignores the error: the next leader repeats an attempt that was not recorded.
+func (a *attemptResult) Finish(error) {
+	a.by.recordsEnded.Add(1)
 	cmd := a.cmd[:0]
 	if cap(cmd) > maxPooledCommandBytes || a.reported {
 		cmd = nil

@@ -34,7 +34,7 @@ func (s *Service) judge(a account.ID, endpoint fanout.ID, h *customer.Health, no
 	if h.Cause != nil { // otherwise retention has dropped the attempts
 		f.Last, f.HTTPStatus = h.Cause.At, h.Cause.HTTPStatus
 	}
-	return s.destinations.Judge(laneOf(a, endpoint), f, now)
+	return s.destinations.Judge(state.LaneOfEndpoint(a, endpoint), f, now)
 }
 
 // ReportEndpoints is the condition.Reporter of endpoints, including those for operational webhooks.
@@ -75,7 +75,7 @@ func (s *Service) needsCheck(a account.ID, ep record.EndpointSummary) bool {
 }
 
 func (s *Service) isPaused(a account.ID, endpoint fanout.ID) bool {
-	setting, _ := s.core.State().Directory().Setting(laneOf(a, endpoint))
+	setting, _ := s.core.State().Directory().Setting(state.LaneOfEndpoint(a, endpoint))
 	return setting.Paused
 }
 

@@ -73,7 +73,7 @@ func (s *Service) presentHealth(a account.ID, ep *fanout.Endpoint) (h customer.H
 	if len(streak.Failures) > 0 && streak.Failures[0].URL != ep.Target.URL {
 		streak.Failures = nil // the present URL has not been tried
 	}
-	queue := s.destinations.Queue(laneOf(a, ep.ID))
+	queue := s.destinations.Queue(state.LaneOfEndpoint(a, ep.ID))
 	h = customer.Health{LastSuccess: streak.LastSuccess, Waiting: queue.Waiting, Late: queue.Late}
 	if line.Blocked {
 		h.WaitingFor = inorder.Reason
@@ -124,10 +124,6 @@ func (s *Service) droppedFailures(a account.ID, ep *fanout.Endpoint, storedFrom 
 		return ep.FailingSince
 	}
 	return time.Time{}
-}
-
-func laneOf(a account.ID, endpoint fanout.ID) state.Lane {
-	return state.Lane{Account: a, Destination: delivery.FlowDestination(fanout.EndpointPrefix.Format(endpoint))}
 }
 
 // countLastDay sets h.LastDay.

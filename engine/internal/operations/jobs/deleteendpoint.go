@@ -20,44 +20,54 @@ type deletedEndpoint struct {
 	app, id fanout.ID
 }
 
-// EndpointDeleted makes the worker cancel the messages that wait at a deleted endpoint.
+// EndpointDeleted makes the worker cancel the messages that wait at a deleted endpoint. Reads show them as
+// canceled immediately.
 func (s *Service) EndpointDeleted(a account.ID, app, id fanout.ID) {
 	d, after := deletedEndpoint{a, app, id}, delivery.ID{}
-	if !s.hasWaiting(d) {
+	if s.core.State().StoredAt(state.LaneOfEndpoint(a, id)) == 0 {
 		return
 	}
+	_, _ = s.showDeletion(d) // the first step repeats this, and reports any error
 	s.add(d, &work{account: a, name: "deletion of " + fanout.EndpointPrefix.Format(id), step: func(ctx context.Context, _ *work) (time.Time, error) {
 		next, err := s.cancelWaiting(ctx, d, after)
 		if err != nil {
 			return time.Time{}, err
 		}
 		if after = next; after.IsZero() {
+			s.core.State().ShowAsCanceled(a, id, time.Time{})
 			return time.Time{}, nil
 		}
 		return s.core.Now(), nil
 	}})
 }
 
-func (s *Service) hasWaiting(d deletedEndpoint) bool {
-	memory, l := s.core.State(), state.Lane{Account: d.account, Destination: delivery.FlowDestination(fanout.EndpointPrefix.Format(d.id))}
-	waiting := memory.InMemoryAt(l) + memory.WaitingInOrders(l) // first, because deliveries move from there to the backlog
-	_, hasBacklog := memory.Backlog(l)
-	return waiting > 0 || hasBacklog
+// showDeletion reports whether the endpoint is deleted, and lets reads follow that. The deletion may have
+// failed, or an import may have brought the id back.
+func (s *Service) showDeletion(d deletedEndpoint) (isDeleted bool, err error) {
+	err = s.core.Read(func(st *state.State) error {
+		var ep fanout.Endpoint
+		value, err := st.Records().Get(d.account, record.DeletedEndpoint.Key(d.app, d.id))
+		if isDeleted = value != nil; isDeleted {
+			ep, err = record.DeletedEndpoint.Decode(value, nil)
+		}
+		st.ShowAsCanceled(d.account, d.id, ep.UpdatedAt)
+		return err
+	})
+	return isDeleted, err
 }
 
 // cancelWaiting cancels the page of an endpoint's messages after a cursor. It returns the next cursor, or zero.
 func (s *Service) cancelWaiting(ctx context.Context, d deletedEndpoint, after delivery.ID) (next delivery.ID, err error) {
 	defer s.locks.lockAccount(d.account)()
 	term := s.core.Term()
-	var successor []byte // an import may bring the id back
-	err = s.core.Read(func(st *state.State) (err error) {
-		successor, err = st.Records().Get(d.account, record.Endpoint.Key(d.app, d.id))
-		return err
-	})
-	if err != nil || successor != nil || !s.hasWaiting(d) {
+	if isDeleted, err := s.showDeletion(d); err != nil || !isDeleted || s.core.State().StoredAt(state.LaneOfEndpoint(d.account, d.id)) == 0 {
 		return next, err
 	}
-	page, err := s.page(walk{}, d.account, &delivery.Filter{Pending: true, App: d.app, Endpoint: d.id}, after, command.MaxControlled)
+	var page delivery.Page
+	err = s.core.Read(func(st *state.State) (err error) {
+		page, err = st.ListAsStored(d.account, &delivery.Filter{Pending: true, App: d.app, Endpoint: d.id}, after, command.MaxControlled)
+		return err
+	})
 	if err == nil && len(page.Deliveries) > 0 {
 		_, _, err = s.stepControl(ctx, term, &job.Job{Kind: job.Cancel, Account: d.account}, delivery.Page{Deliveries: page.Deliveries})
 	}

@@ -35,6 +35,7 @@ const futureSince = time.Minute
 type Options struct {
 	JobsPerAccount int                                                       // bound on running jobs
 	Busy           func(delivery.ID) bool                                    // reports whether an attempt is in flight or not yet recorded
+	AwaitRecords   func(context.Context)                                     // see dispatch.Dispatcher.AwaitRecords
 	NextID         func(now time.Time) delivery.ID                           // see messages.Intake
 	CheckTarget    func(context.Context, account.ID, *delivery.Target) error // as for a send
 	Catalog        *catalog.Service
@@ -110,19 +111,19 @@ func narrow(k job.Kind, f delivery.Filter) delivery.Filter {
 	return f
 }
 
-// recordLag is about how long the record of an attempt takes to reach the state: it waits up to 5 ms for
-// a frame, and then for the sync.
-const recordLag = 15 * time.Millisecond
+// recordLag covers the rest of a millisecond, and the moment between an attempt's end and its record.
+const recordLag = 2 * time.Millisecond
 
 // AsOf returns the time for a dry run to count by, so that a job with the same time affects nothing else.
 // It returns once the state shows what has happened before that time. The time is zero for a period that
 // begins in the future; see newJob.
-func (s *Service) AsOf(since time.Time) time.Time {
+func (s *Service) AsOf(ctx context.Context, since time.Time) time.Time {
 	now := s.core.Timestamp()
 	if since.After(now.Add(futureSince)) {
 		return time.Time{}
 	}
 	time.Sleep(recordLag)
+	s.opts.AwaitRecords(ctx)
 	return now.Add(time.Millisecond)
 }
 

@@ -99,6 +99,7 @@ func (s *Service) Task() runner.Task {
 			clear(s.worker.works)
 			s.worker.mu.Unlock()
 			s.worker.endRound()
+			s.core.State().ShowAsStored()
 		},
 	}
 }

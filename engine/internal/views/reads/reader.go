@@ -53,7 +53,7 @@ func (r *Reader) Get(a account.ID, id delivery.ID, o ReadOptions) (delivery.Deli
 		if err != nil {
 			return delivery.Delivery{}, fmt.Errorf("engine: look up %s: %w", id, err)
 		}
-		d, err := delivery.View(found.Status, &found.Row)
+		d, err := st.View(&found)
 		if err != nil {
 			return delivery.Delivery{}, fmt.Errorf("engine: look up %s: %w", id, err)
 		}
@@ -194,7 +194,10 @@ func (r *Reader) List(a account.ID, f delivery.Filter, after delivery.ID, limit 
 
 // explainWait sets the fields of d that say why its next attempt has not started.
 func (r *Reader) explainWait(st *state.State, a account.ID, found *state.Stored, d *delivery.Delivery) (err error) {
-	if d.WaitsForOrder, err = st.WaitsForOrder(a, found, d.OrderingKey); err != nil || d.WaitsForOrder || d.Status.Final() {
+	if d.Status.Final() {
+		return nil
+	}
+	if d.WaitsForOrder, err = st.WaitsForOrder(a, found, d.OrderingKey); err != nil || d.WaitsForOrder {
 		return err
 	}
 	var waits, paused bool

@@ -188,7 +188,7 @@ func (c *Collector) notePending(a account.ID, n, now int64) {
 
 func (c *Collector) pending(a account.ID) int64 {
 	if a == Server {
-		return c.core.State().Pending()
+		a = account.All
 	}
-	return c.core.State().PendingOf(a)
+	return c.core.State().ShownPending(a)
 }

@@ -133,7 +133,11 @@ func (v *view) progress(m *Message, endpoint fanout.ID, inMemory []Waiting) (Pro
 	} else {
 		return Progress{}, false
 	}
-	p.Next = dueTime(m, due)
+	if !v.reader.IsEnded(v.account, endpoint) {
+		p.Next = dueTime(m, due)
+	} else if p.Status, p.Delivery = fanout.Fail, (delivery.ID{}); outcome == fanout.Success {
+		p.Status = outcome
+	}
 	return p, true
 }
 

@@ -23,7 +23,8 @@ type Reader struct {
 	moves  *int              // if not nil, counts the seeks and steps of cursors
 
 	inMemory []Waiting
-	cache    *Cache // or nil
+	cache    *Cache                                      // or nil
+	isEnded  func(a account.ID, endpoint fanout.ID) bool // see WithEnded; or nil
 }
 
 // NewReader returns a Reader of db.
@@ -38,6 +39,17 @@ func NewFilteredReader(db *pebbledb.DB, filter *keyfilter.Filter) Reader {
 func (r Reader) With(inMemory []Waiting) Reader {
 	r.inMemory = inMemory
 	return r
+}
+
+// WithEnded returns a Reader for which no message waits at the endpoints that isEnded reports.
+func (r Reader) WithEnded(isEnded func(a account.ID, endpoint fanout.ID) bool) Reader {
+	r.isEnded = isEnded
+	return r
+}
+
+// IsEnded reports whether an endpoint is one of those of WithEnded.
+func (r Reader) IsEnded(a account.ID, endpoint fanout.ID) bool {
+	return r.isEnded != nil && r.isEnded(a, endpoint)
 }
 
 // Message returns a message, or fanout.ErrNotFound.

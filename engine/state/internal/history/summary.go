@@ -39,6 +39,12 @@ func (v *view) summarize(m *Message, inMemory []Waiting) (s Summary) {
 		}
 	}
 	wait := func(endpoint fanout.ID, id delivery.ID, due int64) {
+		if v.reader.IsEnded(v.account, endpoint) {
+			if counts[endpoint] != &s.Delivered {
+				counts[endpoint] = &s.Failed
+			}
+			return
+		}
 		counts[endpoint] = &s.Pending
 		if next := dueTime(m, due); s.Soonest.IsZero() || next.Before(s.Next) {
 			s.Soonest, s.Next = id, next

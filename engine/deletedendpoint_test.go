@@ -1,0 +1,126 @@
+package engine
+
+import (
+	"errors"
+	"slices"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/harepost/harepost/engine/command"
+	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/engine/internal/core"
+	"github.com/harepost/harepost/transport"
+)
+
+// noControls is a Log that refuses to cancel deliveries, as if a million others came first.
+type noControls struct{ core.Log }
+
+func (l noControls) AppendBatch(term uint64, batch []Proposal) error {
+	if kind, _, _ := command.Parse(batch[0].Cmd); kind == command.KindControl {
+		return errors.New("not yet")
+	}
+	return l.Log.AppendBatch(term, batch)
+}
+
+func TestDeletedEndpointsMessagesShowAsEndedBeforeTheyAreCanceled(t *testing.T) {
+	withClinic(t, nil, func(c *clinic) {
+		c.reply("/", replyUnavailable)
+		target, ctx := targetOf(c.t, clinicHost+"/"), c.t.Context()
+		ep := c.addEndpoint(fanout.Endpoint{Target: target})
+		retrying := c.create(`{}`)
+		letPass(time.Second)
+		c.setPaused(ep, true)
+		queued := c.create(`{}`)
+		c.send("/", 1, nil)
+		c.e.core.Log = noControls{c.e.core.Log}
+		c.check(c.e.Catalog().DeleteEndpoint(ctx, c.a, c.app, fanout.EndpointPrefix.Format(ep)))
+
+		check := func(stored int64) {
+			c.t.Helper()
+			if got, shown := c.e.state().Pending(), c.e.Stats().Period(c.a, time.Hour).Pending; got != stored || shown != 1 {
+				c.t.Errorf("%d are stored as pending and %d shown, want %d and only the send", got, shown, stored)
+			}
+			for _, want := range []struct {
+				filter delivery.Filter
+				n      int
+			}{{delivery.Filter{Pending: true}, 1}, {delivery.Filter{Status: StatusCanceled}, 2}} {
+				if page, err := c.e.reads.List(c.a, want.filter, DeliveryID{}, 10); err != nil || len(page.Deliveries) != want.n {
+					c.t.Errorf("%+v lists %d deliveries, want %d: %v", want.filter, len(page.Deliveries), want.n, err)
+				}
+			}
+			for outcome, n := range map[fanout.Outcome]int{fanout.OutcomeFailed: 2, fanout.OutcomePending: 0} {
+				page, _, err := c.e.History().Search(ctx, c.a, c.app, fanout.Filter{}, fanout.Search{Outcome: outcome}, fanout.Cursor[fanout.ID]{})
+				if err != nil || len(page.Items) != n {
+					c.t.Errorf("%d messages are %s, want %d: %v", len(page.Items), outcome, n, err)
+				}
+			}
+			for _, msg := range []fanout.ID{retrying, queued} {
+				if d := c.delivery(msg, ep); d.Status != StatusCanceled || !d.NextAttemptAt.IsZero() {
+					c.t.Errorf("the delivery is %s, and due at %v", d.Status, d.NextAttemptAt)
+				}
+				page, err := c.e.History().Destinations(ctx, c.a, c.app, msg, fanout.Cursor[fanout.ID]{})
+				if err != nil || len(page.Items) != 1 || page.Items[0].Status != fanout.Fail || !page.Items[0].Next.IsZero() {
+					c.t.Errorf("the message's endpoints: %+v, %v", page.Items, err)
+				}
+			}
+		}
+		check(3)
+		letPass(5 * time.Second)
+		check(3)
+		c.restart()
+		letPass(5 * time.Second)
+		check(1)
+		c.verify()
+	})
+}
+
+func TestAttemptThatMeetsItsCancellationLeavesOneReason(t *testing.T) {
+	withClinic(t, nil, func(c *clinic) {
+		c.reply("/", replyUnavailable)
+		ep := c.addEndpoint(fanout.Endpoint{Target: targetOf(c.t, clinicHost+"/")})
+		msg := c.create(`{}`)
+		letPass(time.Second)
+		log := c.e.core.Log
+		c.e.core.Log = noControls{log}
+		c.check(c.e.Catalog().DeleteEndpoint(c.t.Context(), c.a, c.app, fanout.EndpointPrefix.Format(ep)))
+		letPass(time.Second)
+
+		// The cancellation is first in the log, but the retry starts before it is applied.
+		unblock := blockApplier(c.t, c.e, command.AppendTrim(nil, &command.Trim{}))
+		c.e.core.Log = log
+		letPass(2 * time.Hour)
+		unblock()
+		letPass(time.Second)
+		reasons := slices.DeleteFunc(c.attempts(msg), func(a fanout.Attempt) bool { return string(a.Response) != fanout.NotSentToDeleted })
+		if len(reasons) != 1 {
+			c.t.Errorf("the history has the reason %d times", len(reasons))
+		}
+		c.verify()
+	})
+}
+
+func TestDryRunWaitsForTheRecordsOfEarlierAttempts(t *testing.T) {
+	withClinic(t, nil, func(c *clinic) {
+		c.reply("/", func(res *transport.Result) {
+			time.Sleep(2 * time.Second)
+			replyUnavailable(res)
+		})
+		c.send("/", 1, nil)
+		unblock := blockApplier(c.t, c.e, command.AppendTrim(nil, &command.Trim{}))
+		letPass(2 * time.Second)
+		var hasReturned atomic.Bool
+		go func() {
+			c.e.Jobs().AsOf(c.t.Context(), time.Time{})
+			hasReturned.Store(true)
+		}()
+		if letPass(time.Second); hasReturned.Load() {
+			c.t.Error("the dry run would count before the failure is applied")
+		}
+		unblock()
+		if letPass(time.Second); !hasReturned.Load() {
+			c.t.Error("the dry run still waits")
+		}
+	})
+}
