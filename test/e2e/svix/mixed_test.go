@@ -32,7 +32,8 @@ func TestEndpointIsDeletedBesideTheLastRelease(t *testing.T) {
 	waiting := app.Send("a")
 	ep.AwaitAttempts(1)
 	now := time.Now().UTC()
-	ep.Post("/replay-missing", `{"since":%q,"asOf":%q}`, now.Add(-time.Hour).Format(time.RFC3339), now.Format(time.RFC3339)).Mentions("upgrade it first")
+	ep.Retry503 = false
+	ep.Post("/replay-missing", `{"since":%q,"asOf":%q}`, now.Add(-time.Hour).Format(time.RFC3339), now.Format(time.RFC3339)).Is(503).Mentions("upgrade it first")
 	ep.Delete("").Is(204)
 	waiting.Read("?with_status=true").Field("delivery").Has(`{"status":"failed"}`)
 	waiting.AwaitAttempts(2).Mentions("the endpoint was deleted")
