@@ -352,6 +352,32 @@ test("a key without a name is called the same in the settings and in the audit t
   await see(page.locator("[data-label=Object]"), name);
 });
 
+test("a refused value is explained at its field, without the API's name", async (t) => {
+  const { page, send, confirm } = await open(t, "/settings");
+  await button(page, "Create key").click();
+  await field(page, "Name").fill("bell\u0007");
+  await confirm("Create");
+  await faultAt(page, "Name", /^It must have 1 to 128/);
+  await confirm("Cancel");
+
+  await visit(page, `/deliveries/${await send("queued", url, LATER)}`);
+  await button(page, "Move").click();
+  await field(page, "Next attempt").fill("2999-01-01");
+  await confirm("Move");
+  await faultAt(page, "Next attempt", /^It is further ahead than 365 days/);
+  await checkView(page, "refused-time");
+  await confirm("Cancel");
+
+  await visit(page, "/deliveries/change");
+  await field(page, "Old URL begins with").fill(url);
+  await field(page, "New URL begins with").fill("nowhere");
+  await button(page, "Count first").click();
+  await faultAt(page, "New URL begins with", /^It does not begin with https/);
+
+  await visit(page, "/deliveries?response_status=abc");
+  await see(page, /^Response status is "abc"; it must be/);
+});
+
 test("an error names the object that is missing, for both APIs", async (t) => {
   const { page, api, confirm } = await open(t, "/event-types/gone");
   await see(page, "This event type does not exist. It may have been deleted.");

@@ -46,7 +46,7 @@ test("customers are paged, filtered, changed and deleted", async (t) => {
   await alert(page, /uid/i);
   await field(page, "UID").fill("two words");
   await confirm(page, "Save");
-  await alert(page, "UID: ");
+  await faultAt(page, "UID", /^It must/);
   await field(page, "UID").fill("okapi");
   await field(page, "Metadata").fill("{plan: pro}");
   await confirm(page, "Save");
@@ -158,7 +158,7 @@ test("an event type is changed, archived and restored", async (t) => {
   await page.getByText("Add a version").click();
   await field(page, "Schema, version 2").fill('{"type":"thing"}');
   await confirm(page, "Save");
-  await alert(page, "Schema: ");
+  await faultAt(page, "Schema, version 2", /^It is not a valid JSON Schema/);
   await checkPage(page, "event-type-edit");
   await field(page, "Schema, version 2").fill('{"type":"object"}');
   await confirm(page, "Save");
@@ -190,7 +190,7 @@ test("an import explains a bad file, and previews what it would archive", async 
   await choose("empty.json", "");
   await alert(page, "empty.json is empty");
   await choose("broken.yaml", "webhooks:\n  a: [\n");
-  await alert(page, /broken\.yaml: .*line/);
+  await alert(page, /broken\.yaml: Line \d/);
   await confirm(page, "Import");
   await alert(page, "Nothing is imported");
   if (process.env.SCREENSHOTS) await checkView(page, "import-error");

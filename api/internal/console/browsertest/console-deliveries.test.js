@@ -70,7 +70,7 @@ test("each filter narrows the list and stands in a URL that can be shared", asyn
   await moreFilters(page);
   await field(page, "Response status").fill("teapot");
   await follow(button(page, "Apply"));
-  await see(page.getByRole("alert"), "response_status");
+  await see(page.getByRole("alert"), "Response status");
   await checkView(page, "console-deliveries-refused");
 
   for (const [label, value, query, paths] of [

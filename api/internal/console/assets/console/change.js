@@ -1,6 +1,5 @@
 // Runs, moves and changes one pending delivery.
 
-import { atField } from "../portal/fields.js";
 import { path } from "../shared/api.js";
 import { formDialog } from "../shared/dialog.js";
 import { h } from "../shared/dom.js";
@@ -106,7 +105,7 @@ async function edit(delivery) {
       ...(edited("headers") && { headers: changedHeaders(delivery.headers ?? {}, values.headers) }),
       ...(edited("expires_at") && { expires_at: values.expires_at || null }),
       delivery: Object.fromEntries(policy.map(([name, read]) => [name, read(values[name])])),
-    }).catch(atField((name) => name.replace(/^delivery\.|\..*/, "")));
+    });
   }
   const fields = h("div", { class: "stack" },
     session.payloads && [

@@ -1,6 +1,6 @@
 // The named queues of an account.
 
-import { atField, changes } from "../portal/fields.js";
+import { changes } from "../portal/fields.js";
 import { path } from "../shared/api.js";
 import { formDialog } from "../shared/dialog.js";
 import { h } from "../shared/dom.js";
@@ -36,7 +36,7 @@ async function create() {
     const name = values.name.trim();
     // The API would change the existing queue, and could resume it.
     if ((await loadQueues()).some((queue) => queue.name === name)) throw new FieldError("name", "This queue exists already.");
-    return api.post("/queues", { name, parallelism: Number(values.parallelism), paused: "paused" in values }).catch(atField());
+    return api.post("/queues", { name, parallelism: Number(values.parallelism), paused: "paused" in values });
   }
   const created = await formDialog({ title: "Create a queue", submit: "Create", onSubmit },
     input("Name", { name: "name", required: true, hint: "Letters, digits, hyphens, underscores and dots. A send names it in its field queue." }),

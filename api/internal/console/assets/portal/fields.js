@@ -1,8 +1,9 @@
 // What the forms of applications, endpoints and event types have in common.
 
-import { APIError, keepDigits } from "../shared/api.js";
+import { keepDigits } from "../shared/api.js";
 import { conflictCheck } from "../shared/edits.js";
 import { FieldError, textarea } from "../shared/form.js";
+import { reasonAt, refusalOf } from "../shared/refusal.js";
 
 /**
  * A field for a JSON object. It is empty for an empty object.
@@ -101,45 +102,15 @@ export function changesCheck(loaded, read) {
 }
 
 /**
- * Returns a function that throws an error again. If that is about fields, it names them as a form does.
- * @param {Record<string, string>} labels By the API's names.
- * @returns {(error: unknown) => never}
- */
-export function withLabels(labels) {
-  /** @param {{loc: string[], msg: string}} problem */
-  const describe = ({ loc: [, field], msg }) => `${labels[field] ?? field}: ${msg}`;
-  return (error) => {
-    if (!(error instanceof APIError) || error.status !== 422) throw error;
-    throw new Error(error.body.detail.map(describe).join("; "));
-  };
-}
-
-/**
- * Makes a sentence of a text from the server.
- * @param {string} text
- */
-export const sentence = (text) => `${text[0].toUpperCase()}${text.slice(1)}${/[.?]$/.test(text) ? "" : "."}`;
-
-/**
  * Returns a function that throws an error again, as a FieldError if either API names a field.
- * @param {(name: string) => string | undefined} [fieldOf] Finds the form's field for the API's name.
+ * A form needs it only for fields whose names differ from the API's.
+ * @param {(name: string) => string | undefined} fieldOf Finds the form's field for the API's name.
  * @returns {(error: unknown) => never}
  */
-export function atField(fieldOf = (name) => name) {
+export function atField(fieldOf) {
   return (error) => {
-    if (!(error instanceof APIError)) throw error;
-    if (error.status === 422 && Array.isArray(error.body?.detail)) {
-      const [{ loc, msg }] = error.body.detail;
-      const field = fieldOf(loc.slice(1).join("."));
-      throw field ? new FieldError(field, sentence(/^(must|is|has|cannot|needs|expired) /.test(msg) ? `it ${msg}` : msg)) : error;
-    }
-    if (error.status !== 400) throw error;
-    const [, name, reason] = error.body?.error?.match(/^invalid (?:send\.)?([\w.]+)(?:: (.*))?/s) ?? [];
-    const field = name && fieldOf(name);
-    if (!field) throw error;
-    // A field with several values needs the name as well. Most details only repeat the value.
-    const { detail = "" } = error.body;
-    if (field !== name || !reason) throw new FieldError(field, error.message);
-    throw new FieldError(field, sentence(detail.includes(reason) ? detail : reason));
+    const refusal = refusalOf(error);
+    const field = refusal && fieldOf(refusal.name);
+    throw field ? new FieldError(field, reasonAt(field, refusal)) : error;
   };
 }

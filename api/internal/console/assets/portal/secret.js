@@ -8,7 +8,6 @@ import { input, select } from "../shared/form.js";
 import { fromNow, time } from "../shared/time.js";
 import { button, card, notice, toast } from "../shared/widgets.js";
 import { app, may } from "./context.js";
-import { atField } from "./fields.js";
 import { verifyingCode } from "./verify.js";
 
 /** The choices for how long an old secret still signs. */
@@ -18,7 +17,7 @@ export const gracePeriods = [
 
 function rotateDialog(route) {
   const onSubmit = ({ grace, key }) =>
-    app.post(`${route}/rotate`, { gracePeriodSeconds: Number(grace), key: key.trim() || null }).catch(atField());
+    app.post(`${route}/rotate`, { gracePeriodSeconds: Number(grace), key: key.trim() || null });
   return formDialog({ title: "Rotate the signing secret", submit: "Rotate", onSubmit },
     h("p", {}, "Until the old secret expires, each request is signed with both secrets. ",
       "The receiving server needs the new one in that time."),

@@ -41,7 +41,8 @@ function errorMessage(status, body) {
   const detail = Array.isArray(body?.detail)
     ? body.detail.map(({ loc, msg }) => `${loc.at(-1)} ${msg}`).join("; ")
     : body?.detail;
-  const text = [body?.error, detail].filter(Boolean).join(": ");
+  const text = [body?.error, detail].filter(Boolean).join(": ")
+    .replace(/^invalid (\w+): \1(?= is )/, (_, name) => name.replaceAll("_", " "));
   const missing = text.match(/^(?:not found: )?there is no such ([\w ]+)$/);
   if (missing || text === "not found") return `This ${missing?.[1] ?? "item"} does not exist. It may have been deleted.`;
   return text ? text[0].toUpperCase() + text.slice(1) : `The server responded with ${status}.`;

@@ -1,6 +1,7 @@
 // Forms and their labelled fields.
 
 import { fill, h, uniqueID } from "./dom.js";
+import { reasonAt, refusalOf } from "./refusal.js";
 import { notice } from "./widgets.js";
 
 function labelled(label, control, hint, className = "field") {
@@ -87,6 +88,22 @@ export class FieldError extends Error {
   }
 }
 
+/** Returns the control that a user operates for a form's field. A time's name belongs to a hidden input. */
+function controlOf(element, name) {
+  const named = element.elements.namedItem(name);
+  const control = named?.type === "hidden" ? named.closest(".time-field")?.querySelector("input") : named;
+  return control?.id ? control : null;
+}
+
+/** Turns the server's refusal of a value into a FieldError, if the form has that field or the one that holds it. */
+function placeRefusal(element, error) {
+  const refusal = refusalOf(error);
+  if (!refusal) return error;
+  const { name } = refusal;
+  const field = [name, name.replace(/^delivery\./, ""), name.split(".")[0]].find((candidate) => controlOf(element, candidate));
+  return field ? new FieldError(field, reasonAt(field, refusal)) : error;
+}
+
 /** Shows an error below the control of a field. An empty message removes it. */
 export function markField(control, message) {
   const shown = control.parentNode.querySelector(".field-error");
@@ -104,6 +121,7 @@ export function submitButton(label, className = "primary") {
 
 /**
  * A form that runs one submission at a time, and shows the error that onSubmit throws.
+ * The server's refusal of a value stands at the field with the API's name.
  * @param {{onSubmit: (values: Record<string, string>, data: FormData) => unknown} &
  *   Record<string, unknown>} options Other options are attributes of the <form>.
  */
@@ -123,14 +141,14 @@ export function form({ onSubmit, ...attributes }, ...children) {
       await onSubmit(Object.fromEntries(data), data);
     } catch (error) {
       if (error instanceof TypeError) reportError(error);
-      showError(error);
+      showError(placeRefusal(element, error));
     } finally {
       element.ariaBusy = null;
     }
   }
   function showError(error) {
-    const control = error instanceof FieldError && element.elements.namedItem(error.field);
-    if (!control?.id) {
+    const control = error instanceof FieldError && controlOf(element, error.field);
+    if (!control) {
       fill(problem, notice("bad", error.message));
       problem.scrollIntoView({ block: "nearest" });
       return;

@@ -33,3 +33,9 @@ export function duration(ms) {
 export function bytes(size) {
   return scaled(size, ["B", "KiB", "MiB", "GiB", "TiB"].map((unit, i) => [unit, 1024 ** i]));
 }
+
+/**
+ * Makes a sentence of a text from the server.
+ * @param {string} text
+ */
+export const sentence = (text) => `${text[0].toUpperCase()}${text.slice(1)}${/[.?]$/.test(text) ? "" : "."}`;

@@ -1,6 +1,6 @@
 // Creates, changes and deletes a customer.
 
-import { changes, metadataField, readStrings, withLabels } from "../../portal/fields.js";
+import { changes, metadataField, readStrings } from "../../portal/fields.js";
 import { path } from "../../shared/api.js";
 import { formDialog } from "../../shared/dialog.js";
 import { h } from "../../shared/dom.js";
@@ -10,8 +10,6 @@ import { toast } from "../../shared/widgets.js";
 import { fanOut, href } from "../session.js";
 
 /** @typedef {import("./customer.js").Customer} Customer */
-
-const labels = { name: "Name", uid: "UID", throttleRate: "Rate limit", metadata: "Metadata" };
 
 /**
  * @param {{title: string, submit: string, save: (fields: Record<string, unknown>) => Promise<Customer>}} options
@@ -25,19 +23,19 @@ function customerDialog({ title, submit, save }, customer) {
     uid: values.uid.trim() || null,
     throttleRate: Number(values.throttleRate) || null,
     metadata: readStrings("metadata", values.metadata),
-  }).catch(withLabels(labels));
+  });
   return formDialog({ title, submit, onSubmit },
-    input(labels.name, {
+    input("Name", {
       name: "name", value: customer.name, required: true, hint: "The customer sees it in the portal.",
     }),
-    input(labels.uid, {
+    input("UID", {
       name: "uid",
       value: customer.uid,
       hint: customer.uid
         ? "Programs that use the present one stop finding the application if you change it."
         : "Optional. Your own ID for the customer, such as shop-17. It works in every path and command.",
     }),
-    input(labels.throttleRate, {
+    input("Rate limit", {
       name: "throttleRate", type: "number", min: 1, max: 65535, value: customer.throttleRate,
       hint: "Optional. Messages per second, for each endpoint without a limit of its own.",
     }),

@@ -1,6 +1,6 @@
 // Creates, changes and archives an event type.
 
-import { changes, jsonField, readJSON, readNames, withLabels } from "../../portal/fields.js";
+import { atField, changes, jsonField, readJSON, readNames } from "../../portal/fields.js";
 import { path } from "../../shared/api.js";
 import { formDialog } from "../../shared/dialog.js";
 import { h } from "../../shared/dom.js";
@@ -21,10 +21,6 @@ import { fanOut, href } from "../session.js";
  * @property {boolean} deprecated
  * @property {boolean} archived
  */
-
-const labels = {
-  name: "Name", description: "Description", groupName: "Group", featureFlags: "Feature flags", schemas: "Schema",
-};
 
 /** @param {string} version */
 const schemaLabel = (version) => `Schema, version ${version}`;
@@ -75,19 +71,19 @@ function typeDialog({ title, submit, save }, type) {
     featureFlags: readNames(values.featureFlags),
     deprecated: "deprecated" in values,
     schemas: readSchemas(values, type.schemas ?? {}),
-  }).catch(withLabels(labels));
+  }).catch(atField((name) => (name.startsWith("schemas.") ? `schema:${name.split(".")[1]}` : undefined)));
   return formDialog({ title, submit, onSubmit },
-    !type.name && input(labels.name, {
+    !type.name && input("Name", {
       name: "name", required: true, placeholder: "order.paid", hint: "It cannot be changed later.",
     }),
-    textarea(labels.description, {
+    textarea("Description", {
       name: "description", value: type.description, rows: 3, hint: "It may use Markdown. The catalog lists its first line.",
     }),
-    input(labels.groupName, {
+    input("Group", {
       name: "groupName", value: type.groupName, maxlength: 256,
       hint: "Optional. Its heading in the catalog, in place of the name's first part.",
     }),
-    input(labels.featureFlags, {
+    input("Feature flags", {
       name: "featureFlags", value: type.featureFlags?.join(", "),
       hint: "Optional. Customers then see it only if their portal link has one of these.",
     }),

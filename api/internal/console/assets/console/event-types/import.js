@@ -1,10 +1,10 @@
 // Imports event types from an OpenAPI document, after a preview.
 
-import { withLabels } from "../../portal/fields.js";
 import { formDialog } from "../../shared/dialog.js";
 import { fill, h } from "../../shared/dom.js";
 import { checkbox, input } from "../../shared/form.js";
 import { bytes, count, number } from "../../shared/format.js";
+import { refusalOf } from "../../shared/refusal.js";
 import { reload } from "../../shared/router.js";
 import { badge, codeBlock, notice, toast } from "../../shared/widgets.js";
 import { fanOut } from "../session.js";
@@ -40,8 +40,10 @@ async function readRequest(data) {
  * @returns {Promise<Result>}
  */
 async function send({ fileName, ...body }, dryRun) {
-  const { data } = await fanOut.post("/event-type/import/openapi", { ...body, dryRun })
-    .catch(withLabels({ specRaw: fileName }));
+  const { data } = await fanOut.post("/event-type/import/openapi", { ...body, dryRun }).catch((error) => {
+    const refusal = refusalOf(error);
+    throw refusal ? new Error(`${fileName}: ${refusal.reason}`) : error;
+  });
   return data;
 }
 

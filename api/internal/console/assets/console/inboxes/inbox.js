@@ -1,12 +1,12 @@
 // One inbox. Its overview leads from the URL to the first request; its other views are an application's.
 
-import { sentence } from "../../portal/fields.js";
 import { link } from "../../portal/links.js";
 import { applicationRoutes } from "../../portal/routes.js";
 import { path } from "../../shared/api.js";
 import { conditionList, failureNotice, loadConditions } from "../../shared/conditions.js";
 import { copyable } from "../../shared/copy.js";
 import { h } from "../../shared/dom.js";
+import { sentence } from "../../shared/format.js";
 import { live } from "../../shared/live.js";
 import { time } from "../../shared/time.js";
 import { card, notice, pageHeader } from "../../shared/widgets.js";

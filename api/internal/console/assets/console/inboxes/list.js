@@ -1,6 +1,5 @@
 // The list of an account's inboxes, and the form that adds one.
 
-import { atField } from "../../portal/fields.js";
 import { path } from "../../shared/api.js";
 import { failureNotice, loadConditions } from "../../shared/conditions.js";
 import { h } from "../../shared/dom.js";
@@ -69,7 +68,7 @@ async function create(values) {
   const { provider, uid, forwardTo } = values;
   const { id } = await fanOut.post("/inbox", {
     provider, uid: uid.trim(), ...(forwardTo.trim() && { forwardTo }), ...(provider === "custom" && { rules: readRules(values) }),
-  }).catch(atField());
+  });
   await navigate(href(path`/inboxes/${id}`), { replace: true });
 }
 

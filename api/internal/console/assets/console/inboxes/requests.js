@@ -1,14 +1,13 @@
 // What has arrived at an inbox: its newest messages, and the requests that made none.
 
 import { afterDialog } from "../../portal/advanced/setting.js";
-import { sentence } from "../../portal/fields.js";
 import { link } from "../../portal/links.js";
 import { messageTable } from "../../portal/messages.js";
 import { receivedHead } from "../../portal/received.js";
 import { path } from "../../shared/api.js";
 import { formDialog } from "../../shared/dialog.js";
 import { h } from "../../shared/dom.js";
-import { bytes, count } from "../../shared/format.js";
+import { bytes, count, sentence } from "../../shared/format.js";
 import { table } from "../../shared/table.js";
 import { time } from "../../shared/time.js";
 import { badge, button, card, codeBlock, idText, notice } from "../../shared/widgets.js";

@@ -2,7 +2,6 @@
 
 import { secretField } from "../../portal/advanced/oauth.js";
 import { afterDialog } from "../../portal/advanced/setting.js";
-import { atField } from "../../portal/fields.js";
 import { gracePeriods } from "../../portal/secret.js";
 import { path } from "../../shared/api.js";
 import { formDialog } from "../../shared/dialog.js";
@@ -22,7 +21,7 @@ import { loadProviders, providerOf, readRules, ruleFacts, ruleFields } from "./p
  */
 
 /** @type {(inbox: Inbox, fields: object) => Promise<Inbox>} */
-const change = ({ id }, fields) => fanOut.patch(path`/inbox/${id}`, fields).catch(atField());
+const change = ({ id }, fields) => fanOut.patch(path`/inbox/${id}`, fields);
 
 /**
  * @param {Inbox} inbox

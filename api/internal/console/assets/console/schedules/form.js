@@ -3,11 +3,12 @@
 // The API replaces a send as a whole. So the form holds every field of it, those without a control
 // of their own as JSON, and applies its edits to the send as that is stored at the time.
 
-import { atField, jsonField, readObject } from "../../portal/fields.js";
+import { jsonField, readObject } from "../../portal/fields.js";
 import { path } from "../../shared/api.js";
 import { h } from "../../shared/dom.js";
 import { guardEdits } from "../../shared/edits.js";
 import { checkbox, FieldError, form, input, select, submitButton, textarea } from "../../shared/form.js";
+import { refusalOf } from "../../shared/refusal.js";
 import { navigate } from "../../shared/router.js";
 import { card, empty, pageHeader } from "../../shared/widgets.js";
 import { headersField, isHidden, readHeaders, refuseHiddenURL, toastSaved } from "../send-fields.js";
@@ -25,11 +26,17 @@ const methods = ["POST", "PUT", "PATCH", "DELETE", "GET"];
 const sendNames = ["target", "method", "headers", "body", "queue", "credential", "sign"];
 const settingNames = ["id", "description", "cron", "timezone"];
 
-const withFields = atField((name) => {
-  if (name === "delivery.timeout_ms") return "timeout";
-  const [first] = name.split(".");
-  return [...sendNames, ...settingNames].includes(first) ? first : "options";
-});
+/**
+ * Throws an error again, at the field "options" if the refused value has no field of its own.
+ * @param {unknown} error
+ * @returns {never}
+ */
+function withFields(error) {
+  const refusal = refusalOf(error);
+  if (!refusal || [...sendNames, ...settingNames].includes(refusal.name.split(".")[0])) throw error;
+  const { name, reason } = refusal;
+  throw name === "delivery.timeout_ms" ? new FieldError("timeout", reason) : new FieldError("options", `${name}: ${reason}`);
+}
 
 /** @param {Schedule["send"]} send */
 function sendFields(send) {

@@ -39,7 +39,7 @@ export async function timesFields({ cron, timezone }) {
   async function update() {
     const edit = edits;
     const query = Object.fromEntries(controls.map(({ name, value }) => [name, value.trim()]));
-    const result = query.cron && await api.get("/schedule-preview", query).catch(atField()).catch((error) => error);
+    const result = query.cron && await api.get("/schedule-preview", query).catch(atField((name) => name)).catch((error) => error);
     if (edit !== edits) return result;
     for (const control of controls) {
       markField(control, result instanceof FieldError && result.field === control.name ? result.message : "");

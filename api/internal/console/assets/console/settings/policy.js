@@ -1,6 +1,6 @@
 // The retry policy that an account's sends start from.
 
-import { atField, changes, readNames } from "../../portal/fields.js";
+import { changes, readNames } from "../../portal/fields.js";
 import { formDialog } from "../../shared/dialog.js";
 import { h } from "../../shared/dom.js";
 import { checkbox, FieldError, input, select } from "../../shared/form.js";
@@ -65,7 +65,7 @@ function editDialog(policy) {
   function onSubmit(values) {
     const changed = changes({ ...policy, max_attempts: named }, readPolicy(values));
     if (Object.keys(changed).length === 0) throw new Error("Nothing is changed yet.");
-    return api.patch(route, changed).catch(atField());
+    return api.patch(route, changed);
   }
   /** @type {(label: string, name: "base_delay_ms" | "max_delay_ms" | "timeout_ms", min: number, max?: number) => HTMLElement} */
   const seconds = (label, name, min, max) =>

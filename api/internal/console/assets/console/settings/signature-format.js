@@ -2,7 +2,6 @@
 
 import { secretField } from "../../portal/advanced/oauth.js";
 import { removeButton } from "../../portal/advanced/setting.js";
-import { atField } from "../../portal/fields.js";
 import { h } from "../../shared/dom.js";
 import { conflictCheck, guardEdits } from "../../shared/edits.js";
 import { form, input, onlyIf, select, submitButton } from "../../shared/form.js";
@@ -137,7 +136,7 @@ export async function formatView() {
   /** @param {Values} values */
   async function onSubmit(values) {
     await check();
-    await api.put(route, readFormat(values)).catch(atField((name) => name.split(".")[0]));
+    await api.put(route, readFormat(values));
     await navigate(back.href, { replace: true });
     toast("The signature format is saved.");
   }

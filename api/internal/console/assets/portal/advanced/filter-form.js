@@ -8,7 +8,7 @@ import { conflictCheck, guardEdits } from "../../shared/edits.js";
 import { checkbox, FieldError, form, input, markField, onlyIf, select, submitButton, textarea } from "../../shared/form.js";
 import { button, card, notice } from "../../shared/widgets.js";
 import { app, may } from "../context.js";
-import { atField, readObject } from "../fields.js";
+import { readObject } from "../fields.js";
 import { ConditionError, operators, takesValue, toConditions, toFilter } from "./conditions.js";
 import { failedCondition, roundingNotice } from "./filter.js";
 import { sampleFields, sampleNames, tryButton, withSample } from "./sample.js";
@@ -160,13 +160,12 @@ export async function filterView({ params, query }) {
     clear();
     const text = readFilter(values);
     const literal = String("literal" in values);
-    const withFields = atField((name) => (name in values ? name : undefined));
     if (!values.try) {
       await check();
-      await app.put(route, `{"filter":${text},"literal":${literal}}`).catch(withFields);
+      await app.put(route, `{"filter":${text},"literal":${literal}}`);
       return leaveEditor(endpoint, text === "null" ? "The endpoint has no filter." : "The filter is saved.");
     }
-    const verdict = await withSample(`${route}/simulate`, values, { filter: text, literal }).catch(withFields);
+    const verdict = await withSample(`${route}/simulate`, values, { filter: text, literal });
     fill(result, warningNotices(verdict.warnings), verdict.matches
       ? notice("good", h("strong", {}, "The message matches."), " The filter lets it through.")
       : notice("warn", h("strong", {}, "The message does not match."), " ", failedCondition(verdict)));

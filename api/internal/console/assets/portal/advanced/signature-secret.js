@@ -6,7 +6,6 @@ import { select } from "../../shared/form.js";
 import { fromNow, time } from "../../shared/time.js";
 import { button, card, notice } from "../../shared/widgets.js";
 import { app, may } from "../context.js";
-import { atField } from "../fields.js";
 import { gracePeriods } from "../secret.js";
 import { secretField } from "./oauth.js";
 import { afterDialog, removeButton, routeOf } from "./setting.js";
@@ -17,7 +16,7 @@ import { afterDialog, removeButton, routeOf } from "./setting.js";
  */
 function edit(route, replaces) {
   /** @param {Record<string, string>} values */
-  const onSubmit = ({ secret, grace = "0" }) => app.put(route, { secret, gracePeriodSeconds: Number(grace) }).catch(atField());
+  const onSubmit = ({ secret, grace = "0" }) => app.put(route, { secret, gracePeriodSeconds: Number(grace) });
   return afterDialog(formDialog({ title: "Secret of the additional signature", submit: "Save", onSubmit },
     secretField("Secret", { name: "secret", required: true, hint: "Any text, exactly as the receiving server has it. It is never shown again." }),
     replaces && select("The old secret expires", {

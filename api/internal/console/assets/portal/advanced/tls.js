@@ -2,10 +2,10 @@
 
 import { h } from "../../shared/dom.js";
 import { checkbox, onlyIf } from "../../shared/form.js";
+import { sentence } from "../../shared/format.js";
 import { table } from "../../shared/table.js";
 import { fromNow, time } from "../../shared/time.js";
 import { notice } from "../../shared/widgets.js";
-import { sentence } from "../fields.js";
 import { pemField } from "./pem.js";
 
 /**

@@ -7,7 +7,7 @@ import { conflictCheck, guardEdits } from "../../shared/edits.js";
 import { checkbox, FieldError, form, markField, submitButton, textarea } from "../../shared/form.js";
 import { button, card, empty, notice } from "../../shared/widgets.js";
 import { app, isSender, may } from "../context.js";
-import { atField, jsonField, readStrings } from "../fields.js";
+import { jsonField, readStrings } from "../fields.js";
 import { restrictionWarning } from "../restriction.js";
 import { numberLines } from "./line-numbers.js";
 import { errorLine, failureView, previewView, selectLine } from "./preview.js";
@@ -102,8 +102,7 @@ export async function transformationView({ params, query }) {
   }
 
   /** @param {Values} values */
-  const onSubmit = (values) => (values.try ? preview : save)(values)
-    .catch(atField((name) => (name in values ? name : undefined))).catch(explainDisabled);
+  const onSubmit = (values) => (values.try ? preview : save)(values).catch(explainDisabled);
   const warnings = [restrictionWarning(endpoint, "Saving a script that runs"), authorWarning(script)];
   return [header, warnings, guardEdits(form({ onSubmit, oninput: () => (outdated.hidden = !result.hasChildNodes()) },
     h("div", { class: "columns editing" },

@@ -9,7 +9,6 @@ import { table } from "../../shared/table.js";
 import { fromNow, shortTime, time } from "../../shared/time.js";
 import { badge, button, empty, toast } from "../../shared/widgets.js";
 import { app, may } from "../context.js";
-import { atField } from "../fields.js";
 import { here, link } from "../links.js";
 import { messageColumns } from "../messages.js";
 
@@ -62,7 +61,7 @@ export function backlogLoader(id, name) {
  */
 function moveDialog(id, name) {
   /** @param {Record<string, string>} values */
-  const onSubmit = ({ after }) => app.post(path`/poller/${id}/consumer/${name}/seek`, { after }).catch(atField(() => undefined));
+  const onSubmit = ({ after }) => app.post(path`/poller/${id}/consumer/${name}/seek`, { after });
   return formDialog({ title: `Move ${name}`, submit: "Move", onSubmit },
     h("p", {}, "It continues with the first message from this time on. It gets confirmed messages again, and skips all earlier ones."),
     timeField("Continue from", { name: "after", required: true }));
