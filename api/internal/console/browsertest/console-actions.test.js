@@ -73,7 +73,7 @@ test("a bulk action affects only what it has counted", async (t) => {
 });
 
 test("nothing is destroyed without a word", async (t) => {
-  const { id, api } = await createAccount(server, "Initech");
+  const { id } = await createAccount(server, "Initech");
   await server.api("POST", "/v1/operator-tokens", { scope: "read" }, server.adminToken);
   const page = await openConsole(t, server, server.adminToken, "/accounts");
   for (const [name, text] of [["Initech", "applications and inboxes"], ["operator", "All operator tokens"]]) {
@@ -83,14 +83,7 @@ test("nothing is destroyed without a word", async (t) => {
     await page.keyboard.press("Escape");
   }
 
-  await api("POST", "/api/v1/event-type", { name: "paid", description: "Old", archived: true });
   await visit(page, `/event-types?account_id=${id}`);
-  await button(page, "Create event type").first().click();
-  await field(page, "Name").fill("paid");
-  await button(page, "Create").click();
-  await faultAt(page, "Name", "An archived event type has this name");
-  await page.keyboard.press("Escape");
-
   for (const [route, label] of [
     ["/settings/credentials/-/new", "Name"], ["/inboxes/-/new", "Name"], ["/settings/signature-format/edit", "Format"], ["/schedules/-/new", "ID"],
   ]) {
@@ -106,6 +99,55 @@ test("nothing is destroyed without a word", async (t) => {
     await button(page, "Discard").click();
     await page.getByRole("heading", { name: "Event types", exact: true }).waitFor();
   }
+});
+
+test("creating an event type restores an archived one of that name, which keeps what was not entered", async (t) => {
+  const { page, api, confirm } = await open(t, "/event-types");
+  const old = { description: "Old", groupName: "Orders", featureFlags: ["beta"], schemas: { 1: { type: "string" }, 2: { type: "object" } } };
+  await api("POST", "/api/v1/event-type", { name: "paid", archived: true, ...old });
+  await button(page, "Create event type").first().click();
+  await field(page, "Name").fill("paid");
+  await field(page, "Group").fill("Payments");
+  await field(page, "Schema, version 1").fill('{"type": "array"}');
+  await confirm("Create");
+  await see(page, "replaces the group and version 1 of the schema.");
+  await checkView(page, "event-type-restore");
+  await confirm("Choose another name");
+  await faultAt(page, "Name", "An archived event type has this name");
+  assert.equal((await api("GET", "/api/v1/event-type/paid")).archived, true);
+
+  await field(page, "Feature flags").fill("a/b");
+  await confirm("Create");
+  await confirm("Restore");
+  await faultAt(page, "Feature flags", /^It must be/);
+  await field(page, "Feature flags").fill("");
+  await confirm("Create");
+  await confirm("Restore");
+  await page.waitForURL(/event-types\/paid/);
+  const { archived, description, groupName, featureFlags, schemas } = await api("GET", "/api/v1/event-type/paid");
+  assert.deepEqual({ archived, description, groupName, featureFlags, schemas },
+    { ...old, archived: false, groupName: "Payments", schemas: { 1: { type: "array" }, 2: { type: "object" } } });
+});
+
+test("a move to a time in the past sends now, after the server's warning", async (t) => {
+  const { page, api, send } = await open(t, "/deliveries/change");
+  const id = await send("queued", url, LATER);
+  await field(page, "Next attempt").selectOption("At a chosen time");
+  await field(page, "Your local time").fill("2020-01-01");
+  await button(page, "Count first").click();
+  await see(page, /The server warns: .*not due yet/);
+  await screenshot(page, "bulk-past");
+  await button(page, "Change 1 delivery").click();
+  await until("the delivery", async () => (await api("GET", `/v1/deliveries/${id}`)).status === "delivered");
+});
+
+test("a longest delay below the first delay is saved, and shortens it", async (t) => {
+  const { page, confirm } = await open(t, "/settings");
+  await button(page, "Change policy").click();
+  await field(page, "First delay (s)").fill("30");
+  await field(page, "Longest delay (s)").fill("5");
+  await confirm("Save");
+  await see(page, "The longest delay shortens it.");
 });
 
 test("a form keeps what another user has saved, or reports the conflict", async (t) => {
@@ -283,8 +325,8 @@ test("the retry policy is changed, and a number of attempts that was not named s
   await field(page, "First delay (s)").fill("2.5");
   await field(page, "Also retried").fill("404, soon");
   await confirm("Save");
-  await faultAt(page, "Also retried", "soon is not a status");
-  await field(page, "Also retried").fill("404, 409");
+  await faultAt(page, "Also retried", /^A value is a string; it must be a whole number/);
+  await field(page, "Also retried").fill("404, 409, 503");
   await checkView(page, "policy-dialog");
   await confirm("Save");
   await see(page, "The retry policy is saved");

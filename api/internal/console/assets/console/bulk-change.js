@@ -46,7 +46,6 @@ const deliveries = (n) => count(n, "delivery", "deliveries");
 function readChange({ from = "", to = "", headers = "", removed = "", when, not_before, replay }) {
   const prefix = { from: from.trim(), to: to.trim() };
   if (!prefix.from !== !prefix.to) throw new FieldError(prefix.from ? "to" : "from", "Enter both URLs, or neither.");
-  if (when === "at" && Date.parse(not_before) < Date.now()) throw new FieldError("not_before", "This time is in the past. To send immediately, choose Now.");
   const set = readHeaders(headers);
   refuseHiddenHeaders("headers", set);
   const changed = { ...Object.fromEntries((readNames(removed) ?? []).map((name) => [name, null])), ...set };
@@ -83,7 +82,7 @@ function receiverFields() {
 function timeFields(value) {
   const options = [["", "Unchanged"], ["now", "Now"], ["at", "At a chosen time"]];
   return h("div", { class: "columns" },
-    select("Next attempt", { name: "when", value, options, hint: "Also for deliveries that were sent with a delay." }),
+    select("Next attempt", { name: "when", value, options, hint: "Also for deliveries that were sent with a delay. A time in the past means now." }),
     onlyIf(({ when }) => when === "at", timeField("Your local time", { name: "not_before", required: true })));
 }
 
@@ -177,7 +176,7 @@ export async function bulkChangeView({ query, signal }) {
         timeFields(mayMove ? "" : "now"),
         h("div", { class: "short" }, input("Deliveries per second", {
           name: "rate", type: "number", min: 1, max: 1_000_000, value: defaultRate, required: true,
-          hint: "Choose a rate that the receiver can handle. It does not apply at a chosen time, when all are due together.",
+          hint: "Choose a rate that the receiver can handle. It does not apply at a future time, when all are due together.",
         }))),
       h("div", { class: "row" }, submitButton("Count first", ""), h("small", {}, "Counting changes nothing.")),
       result),

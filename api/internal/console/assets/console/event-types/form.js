@@ -7,8 +7,9 @@ import { h } from "../../shared/dom.js";
 import { conflictCheck } from "../../shared/edits.js";
 import { checkbox, FieldError, input, textarea } from "../../shared/form.js";
 import { count } from "../../shared/format.js";
+import { refusalOf } from "../../shared/refusal.js";
 import { navigate, reload } from "../../shared/router.js";
-import { toast } from "../../shared/widgets.js";
+import { notice, toast } from "../../shared/widgets.js";
 import { fanOut, href } from "../session.js";
 
 /**
@@ -94,15 +95,34 @@ function typeDialog({ title, submit, save }, type) {
 }
 
 /**
- * Creates an event type. The API would replace an archived one of the same name.
+ * Asks whether to restore an archived type with the fields that the user has filled in. The API keeps the others.
+ * @param {EventType} old
  * @param {Record<string, unknown>} fields
  */
+async function restoreWith(old, fields) {
+  const filled = Object.fromEntries(Object.entries(fields).filter(([, value]) => value));
+  const schemas = Object.keys(filled.schemas ?? {});
+  const entered = [
+    filled.description && "the description", filled.groupName && "the group", filled.featureFlags && "the feature flags",
+    ...schemas.map((version) => `version ${version} of the schema`),
+  ].filter(Boolean);
+  if (filled.schemas) filled.schemas = { ...old.schemas, ...filled.schemas }; // the API replaces all versions together
+  // A refused value closes this dialog, because its field is in the form behind it.
+  const onSubmit = () => fanOut.post("/event-type", filled).catch((error) => (refusalOf(error) ? error : Promise.reject(error)));
+  const restored = await formDialog({ title: `Restore ${old.name}?`, submit: "Restore", dismiss: "Choose another name", onSubmit },
+    h("p", {}, "An archived event type has this name. It returns to the catalog with its description, group, feature flags and schemas."),
+    entered.length > 0 && notice("warn", `What you have entered replaces ${new Intl.ListFormat("en").format(/** @type {string[]} */ (entered))}.`));
+  if (restored instanceof Error) throw restored;
+  if (!restored) throw new FieldError("name", "An archived event type has this name.");
+  return restored;
+}
+
+/** @param {Record<string, unknown>} fields */
 async function create(fields) {
   const old = await fanOut.get(path`/event-type/${fields.name}`).catch((error) => {
     if (error.status !== 404 && error.status !== 422) throw error;
   });
-  if (old?.archived) throw new FieldError("name", "An archived event type has this name. Restore that one, or choose another name.");
-  return fanOut.post("/event-type", fields);
+  return old?.archived ? restoreWith(old, fields) : fanOut.post("/event-type", fields);
 }
 
 /** Asks for a new event type, and opens it. */

@@ -3,7 +3,7 @@
 import { changes, readNames } from "../../portal/fields.js";
 import { formDialog } from "../../shared/dialog.js";
 import { h } from "../../shared/dom.js";
-import { checkbox, FieldError, input, select } from "../../shared/form.js";
+import { checkbox, input, select } from "../../shared/form.js";
 import { duration } from "../../shared/format.js";
 import { reload } from "../../shared/router.js";
 import { button, card, facts } from "../../shared/widgets.js";
@@ -41,19 +41,13 @@ const route = "/default-policy";
 
 /** @param {Record<string, string>} values */
 function readPolicy(values) {
-  const statuses = readNames(values.retry_on) ?? [];
-  const wrong = statuses.find((status) => !/^4\d\d$/.test(status));
-  if (wrong) throw new FieldError("retry_on", `${wrong} is not a status from 400 to 499.`);
-  if (values.backoff !== "fixed" && Number(values.max_delay_ms) < Number(values.base_delay_ms)) {
-    throw new FieldError("max_delay_ms", "It must not be shorter than the first delay.");
-  }
   return {
     ...(values.max_attempts && { max_attempts: Number(values.max_attempts) }),
     ...Object.fromEntries(["base_delay_ms", "max_delay_ms", "timeout_ms"].map((name) => [name, Math.round(Number(values[name]) * 1000)])),
     backoff: values.backoff,
     jitter: "jitter" in values ? "full" : "none",
     respect_retry_after: "respect_retry_after" in values,
-    retry_on: statuses.map(Number),
+    retry_on: (readNames(values.retry_on) ?? []).map((status) => Number(status) || status), // the server refuses a word
   };
 }
 
@@ -80,6 +74,7 @@ function editDialog(policy) {
       select("Backoff", { name: "backoff", value: policy.backoff, options: [["exponential", "Exponential"], ["fixed", "Fixed"]] }),
       seconds("First delay (s)", "base_delay_ms", 0.1, 60),
       seconds("Longest delay (s)", "max_delay_ms", 1, 43_200)),
+    h("small", {}, "The longest delay also limits the first one."),
     checkbox("Jitter", { name: "jitter", checked: policy.jitter === "full", hint: "Wait a random time up to the delay." }),
     checkbox("Respect Retry-After", { name: "respect_retry_after", checked: policy.respect_retry_after }),
     seconds("Timeout (s)", "timeout_ms", 1),
@@ -116,7 +111,8 @@ export function policyCard(policy) {
       policy.attempts_source === "server" && h("small", {}, "Only 5 in a queue, with on_failure skip, and for a schedule.")]],
     ["Total delay", `Up to ${duration(totalDelay(policy))}`],
     ["Backoff", policy.backoff === "fixed" ? "Fixed" : "Exponential"],
-    ["First delay", duration(policy.base_delay_ms)],
+    ["First delay", [duration(policy.base_delay_ms),
+      policy.base_delay_ms > policy.max_delay_ms && h("small", {}, "The longest delay shortens it.")]],
     ["Longest delay", duration(policy.max_delay_ms)],
     ["Jitter", policy.jitter === "none" ? "None" : "Full"],
     ["Timeout", duration(policy.timeout_ms)],
