@@ -299,7 +299,7 @@ test("a replay says how many deliveries have arrived, and is green only if all h
   for (let i = 0; i < 2; i++) await send("rejected", receiver.url);
   await visit(page, "/failures");
   const job = rows(page, "Jobs").first();
-  for (const [status, tone, text] of [[410, "warn", "0 of 2 delivered, 2 failed again"], [200, "good", "2 of 2 delivered"]]) {
+  for (const [status, tone, text] of [[410, "bad", "0 of 2 delivered, 2 failed"], [200, "good", "2 of 2 delivered"]]) {
     receiver.respond = () => ({ status });
     await page.clock.runFor(4000);
     await button(page, "Replay").click();
@@ -314,7 +314,24 @@ test("a replay says how many deliveries have arrived, and is green only if all h
   await page.clock.runFor(4000);
   await button(page, "Retry now").click();
   await until("the attempt", async () => (await list("/v1/jobs"))[0].attempts?.failed === 1);
-  await see(page.locator(".toasts .warn"), "0 of 1 delivered");
+  await see(page.locator(".toasts .bad"), "0 of 1 delivered");
+});
+
+test("a replay links to its deliveries that have failed, and to those that wait", async (t) => {
+  const { page, api, send } = await open(t, "/jobs");
+  const receiver = await startReceiver(() => ({ status: 410 }));
+  for (const path of ["/repaired", "/broken", "/slow"]) await send("rejected", receiver.url + path);
+  await send("rejected", `${url}/410`); // of another receiver
+  receiver.respond = ({ path }) => ({ "/repaired": {}, "/broken": { status: 410 } })[path] ?? new Promise(() => {});
+  await api("POST", "/v1/dead-letters/replay", { filter: { destination: receiver.url } });
+  for (const [name, target] of [["1 waiting for its attempt", "/slow"], ["1 failed", "/broken"]]) {
+    await visit(page, "/jobs");
+    await see(rows(page, "Jobs"), "1 of 3 delivered, 1 failed, 1 waiting for its attempt");
+    await screenshot(page, "replay-waiting");
+    await follow(link(page, name));
+    await see(rows(page, "Deliveries"), target);
+    assert.equal(await rows(page, "Deliveries").filter({ hasText: "/410" }).count(), 0);
+  }
 });
 
 test("the retry policy is changed, and a number of attempts that was not named stays so", async (t) => {

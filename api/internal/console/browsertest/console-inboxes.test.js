@@ -14,9 +14,9 @@ const tab = (page, name) => link(page.getByRole("navigation", { name: "Inbox's p
 const update = (page) => page.clock.runFor(2000);
 
 /** Posts a webhook as GitHub does, and returns the response. */
-function post(url, { secret = "s3cret", id = "d-1", body = '{"action":"opened","number":7}', type = "application/json" } = {}) {
+function post(url, { secret = "s3cret", id = "d-1", event = "pull_request", body = '{"action":"opened","number":7}', type = "application/json" } = {}) {
   const headers = {
-    "Content-Type": type, "X-GitHub-Delivery": id, "X-GitHub-Event": "pull_request", "X-Hub-Signature-256": `sha256=${hmac(secret, body)}`,
+    "Content-Type": type, "X-GitHub-Delivery": id, "X-GitHub-Event": event, "X-Hub-Signature-256": `sha256=${hmac(secret, body)}`,
   };
   return fetch(url, { method: "POST", headers, body });
 }
@@ -147,6 +147,15 @@ test("an inbox's endpoint takes any event types, and a message shows any body", 
   await account.api("DELETE", "/api/v1/app/github-live/msg/xml/content");
   await visit(page, "/inboxes/github-live/messages/xml");
   await see(page, "The payload has expired or was deleted");
+});
+
+test("a filter is first tried on a message that the endpoint's event types select", async (t) => {
+  const { account, inbox } = await newInbox();
+  const { id } = await account.api("POST", "/api/v1/app/github-live/endpoint", { url: (await startReceiver()).url, eventTypes: ["pull_request"] });
+  await post(inbox.url);
+  await post(inbox.url, { id: "d-2", event: "issues" });
+  const page = await openConsole(t, server, account.key, `/inboxes/github-live/endpoints/${id}/filter`);
+  assert.match(await field(page, "Message").locator("option:checked").textContent(), /^pull_request\.opened/);
 });
 
 test("conditions, search, the audit trail and an application's links lead to the inbox", async (t) => {

@@ -5,7 +5,7 @@ import { test } from "node:test";
 
 import { visit } from "./harness/console.js";
 import { checkView, screenshot, until } from "./harness/index.js";
-import { button, field, newCustomer, press, rows, see, startPortalServer } from "./portal-fixture.js";
+import { button, field, follow, newCustomer, press, rows, see, startPortalServer } from "./portal-fixture.js";
 
 const server = await startPortalServer("--svix-retry-schedule=1ms"); // a message fails for good after two attempts
 
@@ -75,9 +75,9 @@ test("an endpoint shows what it has missed, until one replay has caught up on al
   await see(dialog(page), "3 messages will be sent.");
   await screenshot(page, "portal-catch-up");
   await press(page, "Start replay");
-  await see(rows(page, "Replays"), "3 of 3 arrived");
+  await see(rows(page, "Replays"), "3 of 3 delivered");
   assert.equal(await rows(page, "Replays").count(), 1);
-  assert.equal(await rows(page, "Replays").locator(".badge.good").textContent(), "Done");
+  assert.equal(await rows(page, "Replays").locator(".badge.good").textContent(), "Delivered");
   assert.deepEqual(idsOf(receiver.requests.slice(3)), [first.id, failed.id, second.id].sort());
   await button(page, "Replay what it missed").waitFor({ state: "detached" });
 });
@@ -121,7 +121,7 @@ test("a recovery keeps its time, leaves out test events, and is not green if it 
   await screenshot(page, "portal-recover-from");
   await press(page, "Start replay");
   const row = rows(page, "Replays").first();
-  await see(row, "0 of 2 arrived, 2 failed");
+  await see(row, "0 of 2 delivered, 2 failed");
   await see(row, "Failed since");
   assert.equal(await row.locator(".badge.bad").textContent(), "Failed");
 
@@ -130,7 +130,27 @@ test("a recovery keeps its time, leaves out test events, and is not green if it 
   await see(dialog(page), "2 messages will be sent.");
   await press(page, "Start replay");
   await send(); // its attempt is none of the replay's
-  await see(row, "1 of 2 arrived, 1 failed");
+  await see(row, "1 of 2 delivered, 1 failed");
   assert.equal(await row.locator(".badge.warn").textContent(), "Partly failed");
   await checkView(page, "portal-replay-failed");
+});
+
+test("a replay links to its messages that wait for their attempt", async (t) => {
+  for (const choice of ["catch-up", "recover"]) {
+    const { open, receiver, addEndpoint, send } = await newCustomer(server);
+    const { id } = await addEndpoint();
+    receiver.respond = outage;
+    const [slow] = await Promise.all([send({ eventType: "order.shipped" }, 2), send({}, 2)]);
+    receiver.respond = ({ headers }) => (headers["webhook-id"] === slow.id ? new Promise(() => {}) : {});
+    const page = await open(t, `/endpoints/${id}`);
+    await press(page, "Replay");
+    await field(page, "Which messages").selectOption(choice);
+    await see(dialog(page), "2 messages will be sent.");
+    await press(page, "Start replay");
+    await see(rows(page, "Replays"), "1 of 2 delivered, 1 waiting for its attempt");
+    await screenshot(page, "portal-replay-waiting");
+    await follow(page, "1 waiting for its attempt");
+    assert.equal(await rows(page, "Messages").count(), 1, choice);
+    await see(rows(page, "Messages"), "order.shipped");
+  }
 });

@@ -158,7 +158,7 @@ test("a customer replays missed messages, follows the progress and cancels", asy
   await checkView(page, "portal-replay");
   await press(page, "Start replay");
   await see(tasks, /\d+ of 200 queued for sending/);
-  await see(tasks, /[1-9]\d* of \d+ arrived/);
+  await see(tasks, /[1-9]\d* of \d+ delivered/);
   await press(page, "Replay");
   await field(page, "Which messages").selectOption("Sent before, even if they arrived");
   await see(page.getByRole("dialog"), /^\d+ messages? will be sent/);
@@ -167,7 +167,7 @@ test("a customer replays missed messages, follows the progress and cancels", asy
   await checkView(page, "portal-tasks");
   await press(tasks.filter({ hasText: "Missed messages" }), "Cancel");
   await see(tasks.filter({ hasText: "Missed messages" }), "Canceled");
-  await see(tasks.filter({ hasText: "Sent messages" }), /Sending|Done/);
+  await see(tasks.filter({ hasText: "Sent messages" }), /Sending|Delivered/);
   assert.ok(receiver.requests.length > 0 && receiver.requests.length < 200);
 });
 

@@ -70,7 +70,7 @@ test("a customer sees the outage, and replays its 60 messages", async (t) => {
   assert.equal(receiver.requests.length, 0, "counting sends nothing");
   await step(() => press(page, "Start replay"));
   await see(rows(page, "Replays"), "60 of 60 queued for sending");
-  await see(rows(page, "Replays"), "60 of 60 arrived");
+  await see(rows(page, "Replays"), "60 of 60 delivered");
   await see(page, /^Healthy$/);
   assert.deepEqual(idsOf(receiver.requests), missed.map(({ id }) => id).sort());
 });

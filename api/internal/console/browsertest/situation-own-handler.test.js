@@ -74,7 +74,7 @@ test("an alert arrives, the overview shows one outage, and one click delivers th
     await page.clock.runFor(4000);
   };
   await tryRepair("failed");
-  await see(rows(page, "Jobs").first(), "0 of 3 delivered, 3 failed again");
+  await see(rows(page, "Jobs").first(), "0 of 3 delivered, 3 failed");
   assert.deepEqual(await plans(), planned);
   handler.hasBug = false;
   await tryRepair("delivered");

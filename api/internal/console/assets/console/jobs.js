@@ -5,6 +5,7 @@ import { formDialog } from "../shared/dialog.js";
 import { fill, h } from "../shared/dom.js";
 import { input } from "../shared/form.js";
 import { count, duration, number } from "../shared/format.js";
+import { replayOutcome, replayResult } from "../shared/replays.js";
 import { table } from "../shared/table.js";
 import { time } from "../shared/time.js";
 import { badge, button, card, facts, idText, notice, toast } from "../shared/widgets.js";
@@ -112,16 +113,23 @@ async function toastResult(client, { job_id: id }) {
     await new Promise((resolve) => { setTimeout(resolve, 500); });
     const job = await client.get(path`/jobs/${id}`);
     if (job.status === "running" || job.attempts?.waiting) continue;
-    return job.attempts && toast(describeAttempts(job), job.attempts.delivered > 0 && !job.attempts.failed ? "good" : "warn");
+    return job.attempts && toast(describeAttempts(job), outcome(job)[0]);
   }
 }
 
-/** Returns words such as "1 of 3 delivered", for a job that has the results of its attempts. */
-function describeAttempts({ done, attempts: { delivered, failed, waiting } }) {
-  const counted = delivered + failed + waiting;
-  if (counted === 0) return "No delivery was waiting for a retry.";
-  return `${number(delivered)} of ${counted < done ? "the first " : ""}${number(counted)} delivered` +
-    (failed > 0 ? `, ${number(failed)} failed again` : "") + (waiting > 0 ? `, ${number(waiting)} to go.` : ".");
+/** Returns the lists that have a job's failed and waiting deliveries, among others that its filter matches. */
+function attemptURLs(job) {
+  const { filter: { host, ...filter }, resend } = job;
+  const selection = resend ? { app: resend.app_id, endpoint: resend.endpoint_id } : { destination: host, ...filter };
+  // The replay has changed the deliveries' status and cause.
+  const list = (query) => hrefIn(job, "/deliveries", { ...selection, status: null, cause: null, response_status: null, ...query });
+  return { failed: list({ failed_since: job.created_at }), waiting: list({ status: "pending" }) };
+}
+
+/** Says how the attempts of a job have ended. */
+function describeAttempts({ done, attempts }, urls) {
+  const isEmpty = attempts.delivered + attempts.failed + attempts.waiting === 0;
+  return isEmpty ? "No delivery was waiting for a retry." : replayResult(attempts, done, urls);
 }
 
 /** Returns the parts of a job's change, as pairs of a label and a value. */
@@ -164,14 +172,11 @@ function subject(job) {
   ];
 }
 
-/** Returns the tone and the name of a job that is done. A replay has only asked for attempts, so their results count. */
+/** Returns the tone and the name of a job that is done. */
 function outcome({ kind, change, done, skipped, attempts }) {
-  if (attempts?.failed > 0) return ["warn", "Failed again"];
-  if (attempts?.waiting > 0) return ["info", "Attempting"];
-  if (skipped > 0) return ["warn", done > 0 ? "Partly done" : "Skipped"];
-  if (done > 0 && attempts?.delivered === done) return ["good", "Delivered"];
-  const asksForAttempts = kind === "replay" || kind === "resend" || change?.replay || change?.keep_retries;
-  return [asksForAttempts ? "neutral" : "good", "Done"];
+  if (skipped > 0 && !attempts?.failed && !attempts?.waiting) return ["warn", done > 0 ? "Partly done" : "Skipped"];
+  const asksForAttempts = attempts || kind === "replay" || kind === "resend" || change?.replay || change?.keep_retries;
+  return asksForAttempts ? replayOutcome(attempts, done) : ["good", "Done"];
 }
 
 function state(job) {
@@ -181,8 +186,10 @@ function state(job) {
   return [badge(...(status === "done" ? outcome(job) : states[status])), resend?.error && h("small", {}, `Because ${resend.error}.`)];
 }
 
-function progress({ status, kind, matched, done, skipped, resend, change, attempts, rate_per_second: rate }) {
-  if (attempts && change?.keep_retries && status !== "running") return h("small", {}, describeAttempts({ done, attempts }));
+function progress(job) {
+  const { status, kind, matched, done, skipped, resend, change, attempts, rate_per_second: rate } = job;
+  const result = attempts && h("small", {}, describeAttempts(job, attemptURLs(job)));
+  if (result && change?.keep_retries && status !== "running") return result;
   if (resend?.queued) return h("small", {}, "Waiting for the endpoint's earlier job");
   if (kind === "expunge") return h("small", {}, count(done, "message"));
   const counting = matched === null && status === "running";
@@ -192,7 +199,7 @@ function progress({ status, kind, matched, done, skipped, resend, change, attemp
       counting ? "Counting…" : `${number(done)} of ${number(matched)}`,
       skipped > 0 && `, ${number(skipped)} skipped`,
       rate && `, at ${number(rate)}/s`),
-    attempts && done > 0 && h("small", {}, describeAttempts({ done, attempts })),
+    done > 0 && result,
   ];
 }
 

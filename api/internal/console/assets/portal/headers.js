@@ -3,6 +3,7 @@
 import { path } from "../shared/api.js";
 import { formDialog } from "../shared/dialog.js";
 import { h } from "../shared/dom.js";
+import { changeDetector } from "../shared/edits.js";
 import { input } from "../shared/form.js";
 import { reload } from "../shared/router.js";
 import { table } from "../shared/table.js";
@@ -27,12 +28,11 @@ function visibilityHint() {
 }
 
 async function edit(endpoint, old) {
-  let known = JSON.stringify(old); // the header that the user means to replace
+  const isUnexpected = changeDetector(old);
   async function onSubmit({ name, value }) {
     if (value === old?.value) return;
     const twin = (await loadHeaders(endpoint)).find((header) => header.name.toLowerCase() === name.trim().toLowerCase());
-    if (twin && JSON.stringify(twin) !== known) {
-      known = JSON.stringify(twin);
+    if (twin && isUnexpected(twin)) {
       throw new Error(`Nothing was saved, because the endpoint already has ${twin.name} with ` +
         `${twin.value === undefined ? "a hidden value" : `the value ${twin.value}`}. Save again to replace that value permanently.`);
     }

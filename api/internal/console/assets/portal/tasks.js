@@ -3,12 +3,13 @@
 import { path } from "../shared/api.js";
 import { h } from "../shared/dom.js";
 import { number } from "../shared/format.js";
+import { replayOutcome, replayResult } from "../shared/replays.js";
 import { table } from "../shared/table.js";
 import { time } from "../shared/time.js";
 import { badge, button, toast } from "../shared/widgets.js";
 import { api, may } from "./context.js";
 import { href } from "./links.js";
-import { failed } from "./status.js";
+import { failed, retrying } from "./status.js";
 
 /**
  * @typedef {object} Task
@@ -17,7 +18,7 @@ import { failed } from "./status.js";
  * @property {keyof typeof names} task
  * @property {{messagesMatched: number | null, messagesSent: number, messagesSkipped: number,
  *   queued: boolean, throttled: boolean, error: string | null, since: string, until: string | null,
- *   createdAt: string, endpointId: string, attempts?: {delivered: number, failed: number, waiting: number}}} data
+ *   createdAt: string, endpointId: string, attempts?: import("../shared/replays.js").Attempts}} data
  */
 
 const recentTasks = 3;
@@ -39,19 +40,9 @@ export async function loadTasks(endpointID) {
   return page.data.filter((task, i) => i < recentTasks || task.status === "running");
 }
 
-/**
- * A task finishes when its messages are queued. It is green only if all of them are known to have arrived.
- * @param {Task["data"]} data
- */
-function outcome({ attempts, messagesSent }) {
-  if (attempts?.failed) return attempts.delivered + attempts.waiting > 0 ? badge("warn", "Partly failed") : badge("bad", "Failed");
-  if (attempts?.waiting) return badge("info", "Sending");
-  return badge(messagesSent > 0 && attempts?.delivered === messagesSent ? "good" : "neutral", "Done");
-}
-
 /** @param {Task} task */
 function state({ status, data }) {
-  if (status === "finished") return outcome(data);
+  if (status === "finished") return badge(...replayOutcome(data.attempts, data.messagesSent));
   if (status === "running") return data.queued ? badge("neutral", "Queued") : badge("info", "Running");
   if (data.error === "canceled") return badge("neutral", "Canceled");
   return [badge("bad", "Stopped"), h("small", {}, `Because ${data.error}.`)];
@@ -74,13 +65,15 @@ function progress({ status, data }) {
 }
 
 /** @param {Task} task */
-function result({ data: { endpointId, createdAt, messagesSent, attempts } }) {
+function result({ task, data: { endpointId, createdAt, messagesSent, attempts } }) {
   if (!attempts) return null;
-  const followed = attempts.delivered + attempts.failed + attempts.waiting;
-  const url = href(path`/endpoints/${endpointId}/attempts`, { status: failed, since: createdAt });
-  return h("small", {},
-    `${number(attempts.delivered)} of ${followed < messagesSent ? "the first " : ""}${number(followed)} arrived`,
-    attempts.failed > 0 && [", ", h("a", { href: url }, `${number(attempts.failed)} failed`)]);
+  return h("small", {}, replayResult(attempts, messagesSent, {
+    failed: href(path`/endpoints/${endpointId}/attempts`, { status: failed, since: createdAt }),
+    // Missed messages are queued or retrying, and an endpoint's list has no filter for both.
+    waiting: task === "endpoint.replay"
+      ? href("/messages", { status: "pending" })
+      : href(path`/endpoints/${endpointId}`, { status: retrying }),
+  }));
 }
 
 /**

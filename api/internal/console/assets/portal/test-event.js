@@ -11,6 +11,7 @@ import { jsonBlock } from "./json.js";
 import { href } from "./links.js";
 import { ping, typeLabel } from "./names.js";
 import { loadAll } from "./paging.js";
+import { selectsType } from "./subscription.js";
 
 /** What to know about an example, by its source. */
 export const exampleNotes = {
@@ -29,7 +30,7 @@ async function preview(name) {
 /** Asks for one of the endpoint's event types, sends it, and opens the new message. */
 export async function testEventDialog({ id, eventTypes, polling }) {
   const options = (isInbox ? [] : await loadAll(api, "/event-type"))
-    .filter(({ name }) => eventTypes?.includes(name) ?? true)
+    .filter(({ name }) => selectsType(eventTypes, name))
     .map(({ name }) => [name, name]);
   options.push([ping, typeLabel(ping)]);
   const payload = h("div", { class: "stack tight" }, await preview(options[0][0]));

@@ -5,8 +5,9 @@ import { formDialog } from "../shared/dialog.js";
 import { h } from "../shared/dom.js";
 import { count } from "../shared/format.js";
 import { notice } from "../shared/widgets.js";
-import { app, isInbox } from "./context.js";
+import { app } from "./context.js";
 import { pending, retrying } from "./status.js";
+import { selectsType } from "./subscription.js";
 
 /**
  * @typedef {{eventTypes: string[] | null, channels?: string[] | null}} Subscription
@@ -18,12 +19,13 @@ const maxExamined = 250;
 
 /** @type {(subscription: Subscription, message: Message) => boolean} */
 function receives({ eventTypes, channels }, message) {
-  /** @param {string} name */
-  const selects = (name) => name === message.eventType || (isInbox && message.eventType.startsWith(`${name}.`));
-  return (eventTypes?.some(selects) ?? true) && (channels?.some((name) => message.channels?.includes(name)) ?? true);
+  return selectsType(eventTypes, message.eventType) && (channels?.some((name) => message.channels?.includes(name)) ?? true);
 }
 
-/** @type {(old?: string[] | null, names?: string[] | null) => boolean} Without names, an endpoint receives all. */
+/**
+ * Reports whether new names may select fewer messages. Without names, an endpoint receives all.
+ * @type {(old?: string[] | null, names?: string[] | null) => boolean}
+ */
 const selectsFewer = (old, names) => Boolean(names && (!old || old.some((name) => !names.includes(name))));
 
 /**

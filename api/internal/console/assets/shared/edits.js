@@ -39,17 +39,29 @@ export function discardEdits() {
 addEventListener("beforeunload", (event) => hasUnsavedEdits() && event.preventDefault());
 
 /**
+ * Returns a function that reports whether an object differs from the one that it has seen last.
+ * @param {unknown} loaded The first one.
+ * @returns {(current: unknown) => boolean}
+ */
+export function changeDetector(loaded) {
+  let known = JSON.stringify(loaded);
+  return (current) => {
+    const previous = known;
+    known = JSON.stringify(current);
+    return known !== previous;
+  };
+}
+
+/**
  * Returns the check that a form runs before it replaces an object as a whole. The check throws once
  * for each change that was saved meanwhile, so a second submission replaces it knowingly.
  * @param {unknown} loaded The object as the form has shown it.
  * @param {() => Promise<unknown>} read Reads it again. Leave out what changes by itself, such as counts.
  */
 export function conflictCheck(loaded, read) {
-  let known = JSON.stringify(loaded);
+  const hasChanged = changeDetector(loaded);
   return async () => {
-    const current = JSON.stringify(await read());
-    if (current === known) return;
-    known = current;
+    if (!hasChanged(await read())) return;
     throw new Error("Nothing was saved, because this has been changed since you opened it. " +
       "Load the page again to see that change, or save again to replace it.");
   };

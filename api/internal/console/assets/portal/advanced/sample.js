@@ -7,6 +7,7 @@ import { localTime } from "../../shared/time.js";
 import { app, may } from "../context.js";
 import { readObject } from "../fields.js";
 import { typeLabel } from "../names.js";
+import { selectsType } from "../subscription.js";
 
 const maxOffered = 25;
 
@@ -23,7 +24,7 @@ export async function sampleFields({ eventTypes }, wanted) {
   /** @type {{id: string, eventType: string, eventId: string | null, timestamp: string}[]} */
   const newest = mayRead ? (await app.get("/msg", { limit: maxOffered, with_content: false })).data : [];
   /** @param {{eventType: string}} message */
-  const rank = ({ eventType }) => (eventTypes?.includes(eventType) === false ? 1 : 0);
+  const rank = ({ eventType }) => (selectsType(eventTypes, eventType) ? 0 : 1);
   const stored = newest.toSorted((a, b) => rank(a) - rank(b))
     .map(({ id, eventType, eventId, timestamp }) => [id, `${typeLabel(eventType)}, ${localTime(timestamp)}${eventId ? `, ${eventId}` : ""}`]);
   const isOlder = wanted && !newest.some(({ id }) => id === wanted);
