@@ -82,6 +82,25 @@ test("an endpoint shows what it has missed, until one replay has caught up on al
   await button(page, "Replay what it missed").waitFor({ state: "detached" });
 });
 
+test("the dialog starts with catching up if the endpoint has missed something, and says what that leaves out", async (t) => {
+  const { open, api, receiver, addEndpoint, send } = await newCustomer(await startPortalServer());
+  const { id } = await addEndpoint({ disabled: true });
+  await send({}, 0);
+  await api("PATCH", `/endpoint/${id}`, { disabled: false });
+  receiver.respond = outage;
+  await send();
+  const page = await open(t, `/endpoints/${id}`);
+  await press(page, "Replay");
+  assert.equal(await field(page, "Which messages").inputValue(), "catch-up");
+  await see(dialog(page), "This leaves out 1 waiting message.");
+  await checkView(page, "portal-replay-catch-up");
+  receiver.respond = () => ({});
+  await press(page, "Start replay");
+  await see(rows(page, "Replays"), "1 of 1 delivered");
+  await press(page, "Replay");
+  assert.equal(await field(page, "Which messages").inputValue(), "recover");
+});
+
 test("an endpoint shows its recent misses if it has too many messages to count", async (t) => {
   const { open, api, addEndpoint, send } = await newCustomer(server);
   const { id, createdAt } = await addEndpoint();
@@ -107,6 +126,7 @@ test("a recovery keeps its time, leaves out test events, and is not green if it 
   await until("the test event", async () => (await api("GET", `/attempt/endpoint/${id}`)).data.length === 5);
   const page = await open(t, `/endpoints/${id}`);
   await press(page, "Replay");
+  await field(page, "Which messages").selectOption("recover");
   await field(page, "Period").selectOption("Last 30 days");
   await see(dialog(page), "covers at most 14 days");
   await field(page, "Period").selectOption("Between dates");

@@ -77,6 +77,9 @@ async function countMessages(endpoint, selection, maxRequests = maxCountRequests
   return sum;
 }
 
+/** Counts briefly what an endpoint has missed. It resolves to null after an error, for example if the customer is over a limit. */
+const countMissed = (endpoint) => countMessages(endpoint, allMissed(endpoint), 1).catch(() => null);
+
 const isNothing = (sum) => sum.exact && sum.count === 0;
 
 const amount = (sum) => `${sum.exact ? "" : "At least "}${count(sum.count, "message")}`;
@@ -149,15 +152,22 @@ const choices = {
   "bulk-replay": ["Sent before, even if they arrived", "Messages that were created in the period."],
 };
 
-/** Asks which messages to replay. It proposes those that have failed since the endpoint began to fail. */
-export function replayDialog(endpoint) {
+/** Asks which messages to replay. It proposes what the endpoint has missed, or else what has failed since it began to fail. */
+export async function replayDialog(endpoint) {
   const { failingSince, waiting } = endpoint.health;
-  // After a success the endpoint is not failing, but older messages may still wait for a retry.
-  const initial = { route: "recover", since: failingSince || waiting > 0 ? recoveryStart(failingSince) : "24h" };
+  const missed = await countMissed(endpoint);
+  const initial = {
+    route: missed?.count > 0 ? "catch-up" : "recover",
+    // After a success the endpoint is not failing, but older messages may still wait for a retry.
+    since: failingSince || waiting > 0 ? recoveryStart(failingSince) : "24h",
+  };
+  const options = Object.entries(choices).map(([route, [name]]) => [route, name]);
   const selectionOf = ({ route, ...range }) => (route === "catch-up" ? allMissed(endpoint) : { route, ...readRange(range) });
   return taskDialog(endpoint, { title: "Replay messages", initial, selectionOf },
-    select("Which messages", { name: "route", options: Object.entries(choices).map(([route, [name]]) => [route, name]) }),
+    select("Which messages", { name: "route", value: initial.route, options }),
     Object.entries(choices).map(([route, [, text]]) => onlyIf((values) => values.route === route, h("small", {}, text))),
+    waiting > 0 && onlyIf(({ route }) => route === "catch-up", notice("warn",
+      `This leaves out ${count(waiting, "waiting message")}. To retry now, choose "${choices.recover[0]}".`)),
     onlyIf(({ route }) => route !== "catch-up", rangeField("Period", initial, { required: true })));
 }
 
@@ -177,8 +187,7 @@ export function missedLoader() {
     if (!may("CreateAttempts") || tasks.some(({ status }) => status === "running")) return null;
     const key = JSON.stringify([endpoint.disabled, tasks[0]?.id, tasks[0]?.data.attempts?.waiting > 0]);
     if (key !== last.key || ((endpoint.disabled || last.sum?.count > 0) && Date.now() - last.at > recountMs)) {
-      // The page does without the notice, for example if the customer is over a limit.
-      last = { key, at: Date.now(), sum: await countMessages(endpoint, allMissed(endpoint), 1).catch(() => null) };
+      last = { key, at: Date.now(), sum: await countMissed(endpoint) };
     }
     return last.sum?.count > 0 && notice("info",
       h("span", {}, h("strong", {}, amount(last.sum), last.sum.count === 1 ? " has" : " have", " not reached this endpoint."),
