@@ -385,6 +385,30 @@ test("older jobs, a send by a part of its URL, and a destination by its port are
   await seeRows(page, "Destinations", 1);
 });
 
+test("the jobs are narrowed to one customer, however a job names it", async (t) => {
+  const { page, api } = await open(t, "/jobs");
+  for (const [name, uid] of [["Corner Shop", "shop"], ["First Bank", "bank"]]) {
+    await api("POST", "/api/v1/app", { name, uid });
+    const { id, createdAt } = await api("POST", `/api/v1/app/${uid}/endpoint`, { url });
+    await api("POST", `/api/v1/app/${uid}/endpoint/${id}/recover`, { since: createdAt });
+    for (const filter of [{ app: uid }, { app: uid, endpoint: id }, { destination: `flow:${id}` }]) await api("POST", "/v1/deliveries/cancel", { filter });
+  }
+  await field(page, "Application").fill("corner");
+  await button(page, "Filter").click();
+  await page.waitForURL(/app=shop/);
+  await seeRows(page, "Jobs", 4);
+  assert.equal(await rows(page, "Jobs").filter({ hasText: "Application: Corner Shop" }).count(), 3);
+  await checkView(page, "jobs-of-customer");
+
+  await visit(page, "/apps/bank/details");
+  await screenshot(page, "customer-jobs");
+  await follow(link(page, "Show jobs"));
+  await seeRows(page, "Jobs", 4);
+  await see(rows(page, "Jobs"), "First Bank");
+  await visit(page, "/jobs?app=nobody");
+  await see(page, "No job matches");
+});
+
 test("the panel covers no control of its list, and the first click on one counts", async (t) => {
   const { page, sendMany } = await open(t, "/jobs");
   await sendMany(51, { target: url, labels: ["eu"], ...LATER });

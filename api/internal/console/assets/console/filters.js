@@ -81,7 +81,7 @@ function field(name, query) {
 }
 
 /** Returns the uid or id for the name of a customer. Other text is left for the server to judge. */
-async function findCustomer(text) {
+export async function findCustomer(text) {
   const found = await api.get("/search", { q: text, kind: "application", limit: 5 });
   const exact = found.data.filter((hit) => hit.exact);
   const hits = (exact.length > 0 ? exact : found.data).map((hit) => hit.application);

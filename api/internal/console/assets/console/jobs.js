@@ -153,15 +153,17 @@ export function jobTitle({ kind, resend, deletes_queue: deletesQueue }) {
 }
 
 function subject(job) {
-  const { filter, resend, app_id: app, customer } = job;
-  const conditions = describeFilter(customer ? { ...filter, destination: null } : filter).filter(([, value]) => value);
+  const { filter, resend, customer } = job;
+  const app = appOf(job);
+  const conditions = describeFilter({ ...filter, app: null, ...(customer && { destination: null, endpoint: null }) })
+    .filter(([, value]) => value);
   const link = (route, id) => h("a", { href: hrefIn(job, route) }, idText(id));
-  if (app) conditions.unshift(["Application", link(path`/apps/${app}`, app)]);
   if (customer) {
     conditions.unshift(["Application", customerLink(job)], ["Endpoint", endpointLink(job)]);
   } else if (resend) {
-    const { app_id: owner, endpoint_id: id } = resend;
-    conditions.unshift(["Endpoint", link(path`/apps/${owner}/endpoints/${id}`, id)]);
+    conditions.unshift(["Endpoint", link(path`/apps/${app}/endpoints/${resend.endpoint_id}`, resend.endpoint_id)]);
+  } else if (app) {
+    conditions.unshift(["Application", link(path`/apps/${app}`, app)]);
   }
   if (job.account_name) conditions.unshift(["Account", job.account_name]);
   const line = (pairs) => h("small", {}, pairs.map(([name, value], i) => [i > 0 && " · ", `${name}: `, value]));
@@ -208,23 +210,25 @@ const onlyMoves = (change) => change && Object.keys(change).every((name) => ["no
 const canCancel = ({ status, kind, resend, change }) =>
   status === "running" && may(resend || kind === "replay" || onlyMoves(change) ? "support" : "full");
 
-/** Finds the customer of the endpoint that a job is limited to. The job itself has only the id. */
-async function findCustomer(job) {
-  const id = job.resend?.endpoint_id ?? job.filter.destination?.match(/^flow:(ep_\w+)$/)?.[1];
-  if (!id) return null;
+/** Finds the customer of an endpoint in a job's account. The job itself has only the id. */
+async function findCustomer(job, id) {
   const found = await apiOf(job).get("/search", { q: id, kind: "endpoint", limit: 1 }).catch(() => null);
   const hit = found?.data.find((endpoint) => endpoint.id === id);
   return hit && { application: hit.application, endpoint: hit };
 }
 
-/** Returns a function that adds its customer to a job, and looks each up only once. */
+/** Returns a function that adds its customer to a job that is limited to an endpoint, and looks each endpoint up only once. */
 export function customerFinder() {
   const customers = new Map();
   return async (job) => {
-    if (!customers.has(job.job_id)) customers.set(job.job_id, findCustomer(job));
-    return { ...job, customer: await customers.get(job.job_id) };
+    const id = job.resend?.endpoint_id ?? job.filter.endpoint ?? job.filter.destination?.match(/^flow:(ep_\w+)$/)?.[1];
+    if (id && !customers.has(id)) customers.set(id, findCustomer(job, id));
+    return { ...job, customer: await customers.get(id) };
   };
 }
+
+/** Returns the id of the application that a job names, if any. */
+export const appOf = (job) => job.app_id ?? job.resend?.app_id ?? job.filter.app;
 
 /**
  * Returns a function that loads the running and the most recent jobs of accounts, newest first.

@@ -31,6 +31,7 @@ async function detailsView(_, loading) {
     pageHeader("Details", {
       actions: [
         h("a", { class: "button", href: href("/deliveries", { app: id }) }, "Show deliveries"),
+        h("a", { class: "button", href: href("/jobs", { app: id }) }, "Show jobs"),
         h("a", { class: "button", href: href("/audit", { object: id }) }, "Show changes"),
         may("full") && button("Edit application", () => editCustomer(customer), { class: "primary" }),
       ],
