@@ -66,6 +66,7 @@ type Filter struct {
 	Cursor         string    // Page.NextCursor; empty starts at the newest
 
 	TargetContains string // text anywhere in the target URL; case-sensitive
+	Payload        string // text anywhere in the body, in any ASCII case; needs payload access
 	Destination    string // scheme://host:port or flow:KEY
 	Cause          string // error code of the last attempt, such as timeout
 	ResponseStatus string // of the last attempt: "503", a class such as "5xx", or "none"
@@ -92,7 +93,7 @@ func (f Filter) fields() map[string]string {
 	fields := make(map[string]string)
 	for name, value := range map[string]string{
 		"status": f.Status, "target": f.Target, "host": f.Host, "label": f.Label, "idempotency_key": f.IdempotencyKey, "ordering_key": f.OrderingKey,
-		"target_contains": f.TargetContains, "destination": f.Destination, "cause": f.Cause, "response_status": f.ResponseStatus,
+		"target_contains": f.TargetContains, "payload": f.Payload, "destination": f.Destination, "cause": f.Cause, "response_status": f.ResponseStatus,
 		"since": filterTime(f.Since), "until": filterTime(f.Until),
 		"app": f.App, "endpoint": f.Endpoint, "event_type": f.EventType,
 		"queue": f.Queue, "schedule_id": f.ScheduleID, "callback_of": f.CallbackOf, "key_id": f.KeyID,

@@ -8,6 +8,7 @@ import (
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/operations/jobs"
 	"github.com/harepost/harepost/engine/job"
+	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/test/must"
 )
 
@@ -171,7 +172,7 @@ func TestSingleReplaysAtBlockedKeyKeepTheirOrder(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		s := newShop(t, nil)
 		s.failInOrder(box, 3, 2, func(i int, send *Send) { send.OrderingKey, send.SkipFailed = "k", i == 0 })
-		dead, err := s.e.state().ListOldestFirst(s.a, &Filter{Dead: true}, DeliveryID{}, 2)
+		dead, err := s.e.state().ListWith(state.ListOptions{OldestFirst: true}, s.a, &Filter{Dead: true}, DeliveryID{}, 2)
 		s.check(err)
 		for i := range 2 {
 			succeeds(t)(s.e.Replay(t.Context(), s.a, dead.Deliveries[i].ID))

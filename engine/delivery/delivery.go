@@ -38,6 +38,7 @@ type Delivery struct {
 	FlowKey        string        // empty: none
 	Lane           uint64        // within the account, see Record.Destination
 	BodyBytes      int
+	Sealed         bool   // it is stored encrypted
 	Metadata       []byte // raw JSON, nil: none
 	Labels         []string
 	Params
@@ -87,6 +88,7 @@ func View(status Status, w *Row) (Delivery, error) {
 		FlowKey:        rec.FlowKey,
 		Lane:           rec.Destination(),
 		BodyBytes:      rec.BodyBytes,
+		Sealed:         rec.Sealed,
 		Metadata:       rec.Metadata,
 		Labels:         rec.Labels,
 		Params:         rec.Params,
@@ -191,6 +193,9 @@ type Filter struct {
 
 	Queue, ScheduleID, CallbackOf string // see Params
 	KeyID                         uint64 // see Params
+
+	// Payload is a text in the body, as in fanout.Search. Match ignores it, because a Delivery in a list has no body.
+	Payload string
 
 	// AsOf selects only the deliveries that also passed the filter just before that time.
 	AsOf time.Time

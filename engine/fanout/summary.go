@@ -72,6 +72,9 @@ var skipReasons = [1 << 8]string{SkippedDisabled: "disabled", SkippedFiltered: "
 // String returns the API's name for the reason, or "" if there is none.
 func (r SkipReason) String() string { return skipReasons[r] }
 
+// MaxSearchBytes bounds the text that payloads are searched for.
+const MaxSearchBytes = 256
+
 // A Search selects messages by what no index of an application has. A zero field selects all.
 type Search struct {
 	Outcome Outcome

@@ -108,8 +108,8 @@ type Job struct {
 	ID            ID
 	Account       account.ID
 	Kind          Kind
-	Filter        delivery.Filter
-	RatePerSecond int // deliveries per second; 0 for no limit
+	Filter        delivery.Filter // in the state, its Payload is encoded, and may be encrypted
+	RatePerSecond int             // deliveries per second; 0 for no limit
 	Status        Status
 	Matched       int64       // deliveries that matched at the start; -1 while being counted
 	Done          int64       // deliveries that the job changed

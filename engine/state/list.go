@@ -25,27 +25,38 @@ const (
 	minExamined      = 128
 )
 
+// maxSearchedBytes ends a page that searches bodies. The body that crosses it is still searched.
+const maxSearchedBytes = 8 << 20
+
 // List reads a page of the deliveries of an account, or of account.All, newest first. It starts
 // after the given id, or at the newest delivery if after is zero. It examines a bounded number of
 // rows, so a filtered page may be short although more follow.
 func (s *State) List(a account.ID, f *delivery.Filter, after delivery.ID, limit int) (delivery.Page, error) {
-	return s.listWith(lister{filter: f, limit: limit, deleted: s.deleted.load()}, a, after)
+	return s.ListWith(ListOptions{}, a, f, after, limit)
 }
 
-// ListAsStored is List without the effect of [State.ShowAsCanceled].
-func (s *State) ListAsStored(a account.ID, f *delivery.Filter, after delivery.ID, limit int) (delivery.Page, error) {
-	return s.listWith(lister{filter: f, limit: limit}, a, after)
+// ListOptions change what a list does.
+type ListOptions struct {
+	OldestFirst bool // only for one account
+	AsStored    bool // without the effect of [State.ShowAsCanceled]
+
+	// MatchPayload applies Filter.Payload, which requires it, to a delivery that has passed the other
+	// fields. The row of a send has its body, unless that was dropped.
+	MatchPayload func(d *delivery.Delivery, f *Stored) (_ bool, searchedBytes int, _ error)
 }
 
-// ListOldestFirst is List in the other direction, for one account.
-func (s *State) ListOldestFirst(a account.ID, f *delivery.Filter, after delivery.ID, limit int) (delivery.Page, error) {
-	if a == account.All {
+// ListWith is List with options.
+func (s *State) ListWith(o ListOptions, a account.ID, f *delivery.Filter, after delivery.ID, limit int) (delivery.Page, error) {
+	switch {
+	case o.OldestFirst && a == account.All:
 		return delivery.Page{}, errors.New("state: a list of all accounts goes newest first")
+	case f.Payload != "" && o.MatchPayload == nil:
+		return delivery.Page{}, errors.New("state: this list cannot search payloads")
 	}
-	return s.listWith(lister{filter: f, limit: limit, ascending: true, deleted: s.deleted.load()}, a, after)
-}
-
-func (s *State) listWith(l lister, a account.ID, after delivery.ID) (delivery.Page, error) {
+	l := lister{filter: f, limit: limit, ascending: o.OldestFirst, matchPayload: o.MatchPayload}
+	if !o.AsStored {
+		l.deleted = s.deleted.load()
+	}
 	if err := l.list(s, a, after); err != nil {
 		return delivery.Page{}, fmt.Errorf("state: list: %w", err)
 	}
@@ -60,6 +71,8 @@ type lister struct {
 	lower     delivery.ID // inclusive
 	upper     delivery.ID // exclusive
 
+	matchPayload func(*delivery.Delivery, *Stored) (bool, int, error)
+
 	deleted deletionTimes
 	dir     *Directory
 	snap    *pebble.Snapshot
@@ -68,6 +81,7 @@ type lister struct {
 
 	examined int // rows, and other reads at their cost in rows
 	bytes    int // size of the stored rows examined
+	searched int // size of the bodies searched
 	seeks    int // made to find the sources of all accounts
 	page     delivery.Page
 }
@@ -194,7 +208,7 @@ func (l *lister) addInMemoryList(list *inMemoryList) {
 	}
 	for ; y != nil && len(records) <= maxExamined && (l.ascending || compareIDs(y.ID, l.lower) >= 0); y = next(y) {
 		if m := y.message; l.contains(y.ID) && (l.guide == nil || m != nil && l.guide.selects(m.App, m.EventType)) {
-			records = append(records, inMemoryRecord{y.ID, y.Accept.Record})
+			records = append(records, inMemoryRecord{y.ID, y.Accept.Record, y.Accept.Body, y.message})
 		}
 	}
 	if len(records) > 0 {
@@ -278,35 +292,64 @@ func (l *lister) addRanges(from, to []byte) error {
 // run fills the page. It looks for one extra delivery to learn whether the page is the last.
 func (l *lister) run() error {
 	for last := (delivery.ID{}); len(l.sources) > 0; l.examined++ {
-		if l.examined >= maxExamined || l.examined >= minExamined && l.bytes > maxExaminedBytes {
+		if l.examined >= maxExamined || l.examined >= minExamined && l.bytes > maxExaminedBytes || l.searched > maxSearchedBytes {
 			l.page.Next = l.upper
 			if l.ascending {
 				l.page.Next = last
 			}
 			return nil
 		}
-		d, size, err := l.sources[0].view(l)
-		if err != nil {
-			return err
-		}
-		last, l.bytes = l.sources[0].place.ID, l.bytes+size
+		last = l.sources[0].place.ID
 		l.pass(last)
-		if l.filter.Match(&d) {
-			if len(l.page.Deliveries) == l.limit {
-				l.page.Next = l.page.Deliveries[l.limit-1].ID
-				return nil
-			}
-			l.page.Deliveries = append(l.page.Deliveries, d)
-		} else if l.guide != nil && !l.guide.selects(d.Message.App, d.Message.EventType) {
-			if err := l.guide.skip(l); err != nil {
-				return err
-			}
+		if isFull, err := l.examine(l.sources[0]); isFull || err != nil {
+			return err
 		}
 		if err := l.advance(); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// examine adds the current delivery of a source to the page, if it matches and the page has space.
+func (l *lister) examine(src *source) (isFull bool, err error) {
+	found, size, err := src.stored(l.snap)
+	if err != nil {
+		return false, err
+	}
+	l.bytes += size
+	d, err := l.deleted.view(found.Status, &found.Row)
+	if err != nil {
+		return false, err
+	}
+	if l.guide != nil && !l.guide.selects(d.Message.App, d.Message.EventType) {
+		return false, l.guide.skip(l)
+	}
+	isMatch := l.filter.Match(&d)
+	if isMatch && l.filter.Payload != "" {
+		isMatch, err = l.search(src, d, found)
+	}
+	switch {
+	case !isMatch || err != nil:
+		return false, err
+	case len(l.page.Deliveries) == l.limit:
+		l.page.Next = l.page.Deliveries[l.limit-1].ID
+		return true, nil
+	}
+	l.page.Deliveries = append(l.page.Deliveries, d)
+	return false, nil
+}
+
+// search applies Filter.Payload. It takes copies, so that a list without that filter allocates none.
+func (l *lister) search(src *source, d delivery.Delivery, found Stored) (isMatch bool, err error) {
+	if !found.Row.HasBody {
+		if found.Row.Body, found.Row.HasBody, err = src.body(l.snap); err != nil {
+			return false, fmt.Errorf("body of %s: %w", d.ID, err)
+		}
+	}
+	isMatch, searchedBytes, err := l.matchPayload(&d, &found)
+	l.searched += searchedBytes
+	return isMatch, err
 }
 
 // seekCost is the time of a seek, in rows.

@@ -2,10 +2,12 @@ package state
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 
 	"github.com/cockroachdb/pebble/v2"
 
+	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/state/internal/keys"
 )
@@ -21,13 +23,15 @@ type source struct {
 	// below place.ID, so a list reads those days only when it gets that far.
 	earlierDays bool
 
-	lower delivery.ID
-	it    *pebble.Iterator // opened on first use, which most ranges of a list of all accounts never get
+	lower  delivery.ID
+	it     *pebble.Iterator // opened on first use, which most ranges of a list of all accounts never get
+	bodies *pebble.Iterator // opened on first use
 }
 
 type inMemoryRecord struct {
-	id     delivery.ID
-	record []byte
+	id           delivery.ID
+	record, body []byte
+	message      *command.Message
 }
 
 // moveInto moves to the first delivery within the bounds of l. If there is none, it closes the source.
@@ -78,24 +82,43 @@ func (s *source) open(snap *pebble.Snapshot) (err error) {
 	return err
 }
 
-// close returns the first error of the iterator.
+// close returns the first errors of the iterators.
 func (s *source) close() (err error) {
 	if s.it != nil {
 		err, s.it = s.it.Close(), nil
 	}
+	if s.bodies != nil {
+		err, s.bodies = errors.Join(err, s.bodies.Close()), nil
+	}
 	return err
 }
 
-// view decodes the current delivery, and returns the size of its stored row.
-func (s *source) view(l *lister) (d delivery.Delivery, size int, err error) {
-	var w delivery.Row
+// stored returns the current delivery, and the size of its stored row.
+func (s *source) stored(snap *pebble.Snapshot) (f Stored, size int, err error) {
+	f = Stored{Status: s.place.Status, place: s.place}
 	if s.inMemory != nil {
-		w = delivery.Row{UpdatedAt: s.place.ID.UnixMilli(), Record: s.inMemory[0].record}
-	} else if w, size, err = s.row(l.snap); err != nil {
-		return d, 0, fmt.Errorf("row of %s: %w", s.place.ID, err)
+		y := &s.inMemory[0]
+		f.Row, f.message = delivery.Row{UpdatedAt: y.id.UnixMilli(), Record: y.record, HasBody: true, Body: y.body}, y.message
+	} else if f.Row, size, err = s.row(snap); err != nil {
+		err = fmt.Errorf("row of %s: %w", s.place.ID, err)
 	}
-	d, err = l.deleted.view(s.place.Status, &w)
-	return d, size, err
+	return f, size, err
+}
+
+// body returns the separately stored body of the current delivery, which is valid until the next call.
+// Neighbouring bodies share a block, so an iterator is much faster than a lookup of each.
+func (s *source) body(snap *pebble.Snapshot) (body []byte, isKept bool, err error) {
+	if s.bodies == nil {
+		if s.bodies, err = snap.NewIter(nil); err != nil {
+			return nil, false, err
+		}
+	}
+	key := s.place.AppendBody(nil)
+	if !s.bodies.SeekGE(key) || !bytes.Equal(s.bodies.Key(), key) {
+		return nil, false, s.bodies.Error()
+	}
+	body, err = s.bodies.ValueAndErr()
+	return body, true, err
 }
 
 func (s *source) row(snap *pebble.Snapshot) (w delivery.Row, size int, err error) {

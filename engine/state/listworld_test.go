@@ -81,10 +81,10 @@ func (w *listWorld) page(a account.ID, f delivery.Filter, after delivery.ID, lim
 	return l
 }
 
-// allOldestFirst is all for ListOldestFirst.
+// allOldestFirst is all in the other direction.
 func (w *listWorld) allOldestFirst(a account.ID, f delivery.Filter, limit int) (ids []delivery.ID) {
 	for after := (delivery.ID{}); ; {
-		page, err := w.ListOldestFirst(a, &f, after, limit)
+		page, err := w.ListWith(ListOptions{OldestFirst: true}, a, &f, after, limit)
 		must.NoError(w.t, err)
 		for _, d := range page.Deliveries {
 			ids = append(ids, d.ID)

@@ -66,7 +66,7 @@ func (h *Handlers) changeDeliveries(c *web.Call) error {
 	if status := k.filter.Status; status.Dead() && !change.Replay {
 		return problem.Invalid("status", problem.Quote([]byte(status.String())), k.statuses())
 	}
-	if err := h.resolve(&k.filter, c.Account); err != nil {
+	if err := h.resolve(c, &k.filter); err != nil {
 		return err
 	}
 	if err := h.warnOfSchedules(c.Account, change, warnings); err != nil {
@@ -89,7 +89,7 @@ func (h *Handlers) changeDeliveries(c *web.Call) error {
 	if err != nil {
 		return explainJobLimit(err)
 	}
-	return jsonenc.RespondLine(c.HTTP, fasthttp.StatusAccepted, showJob(&j), warnings)
+	return jsonenc.RespondLine(c.HTTP, fasthttp.StatusAccepted, showJob(c, &j), warnings)
 }
 
 // warnOfSchedules warns if schedules would continue to send to the prefix that a change replaces.

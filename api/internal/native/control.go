@@ -111,7 +111,7 @@ func (f *filter) showAsOf() string {
 
 // startJob starts a job and responds with 202. For a dry run, it responds with 200 and a count.
 func (h *Handlers) startJob(c *web.Call, k *bulkRequest) error {
-	if err := h.resolve(&k.filter, c.Account); err != nil {
+	if err := h.resolve(c, &k.filter); err != nil {
 		return err
 	}
 	warnings := &jsondec.Warnings{Limit: h.MaxWarnings}
@@ -128,7 +128,7 @@ func (h *Handlers) startJob(c *web.Call, k *bulkRequest) error {
 	if err != nil {
 		return explainJobLimit(err)
 	}
-	return jsonenc.RespondLine(c.HTTP, fasthttp.StatusAccepted, showJob(&j), warnings)
+	return jsonenc.RespondLine(c.HTTP, fasthttp.StatusAccepted, showJob(c, &j), warnings)
 }
 
 // explainJobLimit converts the error of a job's start. Unlike other limits, that on running jobs is temporary.

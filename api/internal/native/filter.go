@@ -8,11 +8,13 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"github.com/valyala/fasthttp"
 
 	"github.com/harepost/harepost/api/internal/jsondec"
 	"github.com/harepost/harepost/api/internal/problem"
+	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/job"
@@ -77,6 +79,10 @@ func parseFilterText(name, value string) (string, error) {
 		return host, nil
 	case "event_type", "queue", "schedule_id":
 		return value, checkFilterName(name, value)
+	case "payload":
+		if len(value) > fanout.MaxSearchBytes || !utf8.ValidString(value) {
+			return "", invalid("a text of at most " + strconv.Itoa(fanout.MaxSearchBytes) + " bytes in UTF-8")
+		}
 	case "callback_of":
 		id, err := engine.ParseDeliveryID(value)
 		if err != nil {
@@ -118,12 +124,21 @@ func (f *filter) warnIfEmpty(w *jsondec.Warnings) {
 	}
 }
 
-// resolve looks up a filter's application and endpoint. In a list of all accounts, an application
-// narrows the list to its account.
-func (h *Handlers) resolve(f *filter, a engine.AccountID) (err error) {
-	f.account = a
+var errNoPayloadFilter = &problem.Problem{
+	Status:  fasthttp.StatusForbidden,
+	Message: errNoPayloads.Message,
+	Detail:  "leave out the filter payload, or use a key that may read them",
+}
+
+// resolve checks that the caller may use a filter, and looks up its application and endpoint. In a list
+// of all accounts, an application narrows the list to its account.
+func (h *Handlers) resolve(c *web.Call, f *filter) (err error) {
+	if f.Payload != "" && c.Caller.NoPayloads {
+		return errNoPayloadFilter
+	}
+	f.account = c.Account
 	if f.app != "" {
-		if f.account, f.App, err = h.findApp(a, f.app); err != nil {
+		if f.account, f.App, err = h.findApp(c.Account, f.app); err != nil {
 			return err
 		}
 	}
@@ -213,6 +228,7 @@ type filterJSON struct {
 	Status         string `json:"status,omitzero"`
 	Target         string `json:"target,omitzero"`
 	TargetContains string `json:"target_contains,omitzero"`
+	Payload        string `json:"payload,omitzero"`
 	Host           string `json:"host,omitzero"`
 	Destination    string `json:"destination,omitzero"`
 	Cause          string `json:"cause,omitzero"`

@@ -12,6 +12,7 @@ import (
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/job"
+	"github.com/harepost/harepost/internal/weburl"
 )
 
 // isAny and isReplay select the jobs of /v1/jobs and /v1/replays.
@@ -31,7 +32,7 @@ func (h *Handlers) writeJobs(c *web.Call, shown func(*engine.Job) bool) error {
 		return err
 	}
 	jobs = slices.DeleteFunc(jobs, func(j engine.Job) bool { return !shown(&j) })
-	return writeList(c, jsonenc.Each(jobs, showJob))
+	return writeList(c, jsonenc.Each(jobs, func(j *engine.Job) jobJSON { return showJob(c, j) }))
 }
 
 // GetJob handles GET /v1/jobs/{id}.
@@ -45,7 +46,7 @@ func (h *Handlers) writeJob(c *web.Call, shown func(*engine.Job) bool) error {
 	if err != nil {
 		return err
 	}
-	return jsonenc.RespondLine(c.HTTP, fasthttp.StatusOK, showJob(&j))
+	return jsonenc.RespondLine(c.HTTP, fasthttp.StatusOK, showJob(c, &j))
 }
 
 // CancelJob handles POST /v1/jobs/{id}/cancel. Completed work is not undone.
@@ -72,7 +73,7 @@ func (h *Handlers) stopJob(c *web.Call, shown func(*engine.Job) bool) error {
 	if j, err = h.Engine.Jobs().CancelJob(c.Context, c.Account, j.ID); err != nil {
 		return err
 	}
-	return jsonenc.RespondLine(c.HTTP, fasthttp.StatusOK, showJob(&j), w)
+	return jsonenc.RespondLine(c.HTTP, fasthttp.StatusOK, showJob(c, &j), w)
 }
 
 func (h *Handlers) findJob(c *web.Call, shown func(*engine.Job) bool) (engine.Job, error) {
@@ -145,12 +146,15 @@ type resendJSON struct {
 	Error *string `json:"error" schema:"maxLength: 256"`
 }
 
-func showJob(j *engine.Job) jobJSON {
+func showJob(c *web.Call, j *engine.Job) jobJSON {
 	v := jobJSON{
 		ID: j.ID.String(), Kind: j.Kind.String(), Status: j.Status.String(),
 		Matched: jsonenc.CountOrNull(j.Matched), Done: j.Done, Skipped: j.Skipped, Rate: jsonenc.OrNull(j.RatePerSecond),
 		Filter: showFilter(&j.Filter), DeletesQueue: j.DeletesQueue(), CreatedAt: j.CreatedAt, UpdatedAt: j.UpdatedAt,
 		Attempts: (*jobAttemptsJSON)(j.Attempts),
+	}
+	if v.Filter.Payload != "" && c.Caller.NoPayloads {
+		v.Filter.Payload = weburl.Masked
 	}
 	if isReplay(j) {
 		v.ReplayID = v.ID

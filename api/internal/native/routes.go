@@ -580,6 +580,6 @@ func (h *Handlers) sessionRoutes() []web.Route {
 // withFilters returns the given parameters of a route, followed by the parameters that filter
 // deliveries.
 func withFilters(params ...string) []string {
-	return append(params, "Target", "Host", "TargetContains", "DestinationName", "Cause", "ResponseStatus", "Label", "IdempotencyKey", "OrderingKey",
+	return append(params, "Target", "Host", "TargetContains", "PayloadContains", "DestinationName", "Cause", "ResponseStatus", "Label", "IdempotencyKey", "OrderingKey",
 		"App", "Endpoint", "EventType", "Since", "Until", "UpdatedSince", "FailedSince", "InQueue", "OfSchedule", "CallbackOf", "OfKey")
 }

@@ -144,6 +144,12 @@ components:
     Target: {name: target, in: query, description: 'Prefix of the target URL, as it was sent', schema: {type: string}, example: https://your-app.com/webhook}
     Host: {name: host, in: query, description: 'Exact host of the target, without the port', schema: {type: string, maxLength: 253}, example: your-app.com}
     TargetContains: {name: target_contains, in: query, description: Text anywhere in the target URL; case-sensitive, schema: {type: string}, example: /webhook}
+    PayloadContains:
+      name: payload
+      in: query
+      description: Text anywhere in the body or payload, whatever its ASCII case, its JSON escapes and the white space between JSON's tokens. It needs payload access. A redacted or erased body never matches.
+      schema: {type: string, maxLength: 256}
+      example: '"currency":"XXX"'
     DestinationName:
       name: destination
       in: query
@@ -1320,6 +1326,11 @@ components:
         target: {type: string, description: 'Prefix of the target URL, as it was sent', minLength: 1}
         host: {type: string, description: 'Exact host of the target, without the port', minLength: 1, maxLength: 253}
         target_contains: {type: string, minLength: 1, description: Text anywhere in the target URL; case-sensitive}
+        payload:
+          type: string
+          minLength: 1
+          maxLength: 256
+          description: Text anywhere in the body or payload, whatever its ASCII case, its JSON escapes and the white space between JSON's tokens. It needs payload access. A redacted or erased body never matches. In a job, a key without that access sees three asterisks.
         destination: {type: string, pattern: $Destination, description: 'Only deliveries of this destination: scheme://host:port, or flow: followed by the flow key. A default port may be omitted.'}
         cause: {type: string, pattern: '^[a-z_]{1,64}$', description: 'Error code of the last attempt, such as timeout or http_status'}
         response_status: {type: string, pattern: '^([1-9][0-9]{0,2}|[1-9]xx|none)$', description: 'Response to the last attempt: a status such as 503, a class such as 5xx, or none if the attempt got no response'}
@@ -1345,7 +1356,7 @@ components:
         - {key_id: key_06k3v9d0g1h2j}
         - {updated_since: '2026-06-10T00:00:00Z', failed_since: '2026-06-10T00:00:00Z'}
         - {status: rejected, target: https://your-app.com/webhook, label: invoices, idempotency_key: ord_123-paid, ordering_key: customer_7, until: '2026-06-11T00:00:00Z'}
-        - {target_contains: /webhook, destination: https://your-app.com:443, cause: http_status, response_status: '5xx'}
+        - {target_contains: /webhook, payload: jane@example.com, destination: https://your-app.com:443, cause: http_status, response_status: '5xx'}
     Job:
       x-go: native.jobJSON
       description: A bulk operation.

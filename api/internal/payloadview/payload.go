@@ -15,19 +15,20 @@ import (
 	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/internal/redaction"
 	"github.com/harepost/harepost/internal/weburl"
 )
 
 // Headers returns a copy of headers with the values that a caller may see. Any header may be a
 // credential, so only the full scope sees a value, or its hash.
 func Headers(to *web.Caller, headers []engine.Header, redact string) []engine.Header {
-	r, _ := parseRedaction(redact)
+	r, _ := redaction.Parse(redact)
 	shown := make([]engine.Header, len(headers))
 	for i, h := range headers {
 		switch {
 		case to.Scope != web.Full && !strings.EqualFold(h.Name, "Content-Type"):
 			h.Value = weburl.Masked
-		case r.allHeaders || r.headers[strings.ToLower(h.Name)]:
+		case r.AllHeaders || r.Headers[strings.ToLower(h.Name)]:
 			h.Value = string(redacted([]byte(h.Value)))
 		case weburl.IsCredential(h.Name):
 			h.Value = weburl.Masked
@@ -37,10 +38,9 @@ func Headers(to *web.Caller, headers []engine.Header, redact string) []engine.He
 	return shown
 }
 
-// Body returns the body of a send with these parameters, as it is shown. The body of a callback in
-// QStash's form is always redacted, because it repeats the headers and the body of another send.
+// Body returns the body of a send with these parameters, as it is shown.
 func Body(body []byte, p *engine.Params) []byte {
-	if r, _ := parseRedaction(p.QStash.Redact); len(body) > 0 && (r.body || p.QStash.Enabled && p.CallbackOf != "") {
+	if len(body) > 0 && p.HidesBody() {
 		return redacted(body)
 	}
 	return body
@@ -65,39 +65,9 @@ const maxRedactionBytes = 1024
 
 // CheckRedaction returns a 400 unless text is a valid value of the header Upstash-Redact-Fields.
 func CheckRedaction(text string) error {
-	if _, ok := parseRedaction(text); ok && len(text) <= maxRedactionBytes {
+	if _, ok := redaction.Parse(text); ok && len(text) <= maxRedactionBytes {
 		return nil
 	}
 	return problem.Invalid("Upstash-Redact-Fields", problem.Quote([]byte(text)),
 		fmt.Sprintf("a list of body, header and header[NAME], with commas and in at most %d bytes", maxRedactionBytes))
-}
-
-// A redaction names the fields of a send that are not shown.
-type redaction struct {
-	body, allHeaders bool
-	headers          map[string]bool // in lower case
-}
-
-// parseRedaction reads a list of fields. If it is invalid, the result redacts everything.
-func parseRedaction(text string) (r redaction, ok bool) {
-	for field := range strings.SplitSeq(strings.ToLower(text), ",") {
-		kind, rest, hasName := strings.Cut(strings.TrimSpace(field), "[")
-		name, isClosed := strings.CutSuffix(rest, "]")
-		name = strings.TrimSpace(name)
-		switch isHeader := kind == "header" || kind == "headers"; {
-		case !hasName && kind == "":
-		case !hasName && kind == "body":
-			r.body = true
-		case !hasName && isHeader:
-			r.allHeaders = true
-		case isHeader && isClosed && name != "" && !strings.ContainsAny(name, "[]\"' "):
-			if r.headers == nil {
-				r.headers = make(map[string]bool)
-			}
-			r.headers[name] = true
-		default:
-			return redaction{body: true, allHeaders: true}, false
-		}
-	}
-	return r, true
 }

@@ -11,9 +11,6 @@ import (
 	"github.com/harepost/harepost/engine/fanout"
 )
 
-// maxSearchBytes bounds the text that payloads are searched for.
-const maxSearchBytes = 256
-
 var errNoPayloads = &rest.Error{
 	Status: fasthttp.StatusForbidden,
 	Detail: "payloads are hidden from this key or token, so it cannot search them: leave out the parameter payload",
@@ -28,8 +25,8 @@ func readSearch(c *rest.Call) (fanout.Search, error) {
 	if s.Outcome != "" && !slices.Contains(fanout.Outcomes[:], s.Outcome) {
 		c.MalformedQuery("status", "must be failed, pending, delivered, skipped or unmatched")
 	}
-	if len(s.Text) > maxSearchBytes {
-		c.InvalidQuery("payload", fmt.Sprintf("must have at most %d bytes, not %d", maxSearchBytes, len(s.Text)))
+	if len(s.Text) > fanout.MaxSearchBytes {
+		c.InvalidQuery("payload", fmt.Sprintf("must have at most %d bytes, not %d", fanout.MaxSearchBytes, len(s.Text)))
 	}
 	return s, c.Err()
 }

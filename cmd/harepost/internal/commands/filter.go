@@ -25,6 +25,7 @@ type filterFlags struct {
 	EventType      flagvalue.Selector `name:"event-type" placeholder:"TYPE" help:"Only deliveries of messages with this event type."`
 	Target         flagvalue.Selector `name:"target" placeholder:"PREFIX" help:"Only target URLs with this prefix."`
 	TargetContains flagvalue.Selector `name:"target-contains" placeholder:"TEXT" help:"Only target URLs that contain this text."`
+	Payload        flagvalue.Selector `name:"payload" placeholder:"TEXT" help:"Only deliveries whose body contains this text, in any ASCII case. Needs payload access."`
 	Host           flagvalue.Selector `name:"host" placeholder:"HOST" help:"Only this host."`
 	Destination    flagvalue.Selector `name:"destination" names:"destination" placeholder:"NAME" help:"Only this destination: https://host:port or flow:KEY."`
 	Cause          flagvalue.Selector `name:"cause" placeholder:"CODE" help:"Only deliveries whose last attempt failed with this error code, such as timeout."`
@@ -45,7 +46,7 @@ type filterFlags struct {
 func (f filterFlags) filter(now time.Time) client.Filter {
 	return client.Filter{
 		Status: string(f.Status), Target: string(f.Target), Host: string(f.Host), Label: string(f.Label), IdempotencyKey: string(f.IdempotencyKey), OrderingKey: string(f.OrderingKey),
-		TargetContains: string(f.TargetContains), Destination: string(f.Destination), Cause: string(f.Cause), ResponseStatus: string(f.ResponseStatus),
+		TargetContains: string(f.TargetContains), Payload: string(f.Payload), Destination: string(f.Destination), Cause: string(f.Cause), ResponseStatus: string(f.ResponseStatus),
 		Since: f.Since.Ago(now), Until: f.Until.Ago(now), UpdatedSince: f.UpdatedSince.Ago(now), FailedSince: f.FailedSince.Ago(now),
 		App: string(f.App), Endpoint: string(f.Endpoint), EventType: string(f.EventType),
 		Queue: string(f.Queue), ScheduleID: string(f.ScheduleID), CallbackOf: string(f.CallbackOf), KeyID: string(f.KeyID),

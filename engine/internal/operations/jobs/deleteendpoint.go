@@ -63,11 +63,8 @@ func (s *Service) cancelWaiting(ctx context.Context, d deletedEndpoint, after de
 	if isDeleted, err := s.showDeletion(d); err != nil || !isDeleted || s.core.State().StoredAt(state.LaneOfEndpoint(d.account, d.id)) == 0 {
 		return next, err
 	}
-	var page delivery.Page
-	err = s.core.Read(func(st *state.State) (err error) {
-		page, err = st.ListAsStored(d.account, &delivery.Filter{Pending: true, App: d.app, Endpoint: d.id}, after, command.MaxControlled)
-		return err
-	})
+	waiting := &delivery.Filter{Pending: true, App: d.app, Endpoint: d.id}
+	page, err := s.reader.ListWith(state.ListOptions{AsStored: true}, d.account, waiting, after, command.MaxControlled)
 	if err == nil && len(page.Deliveries) > 0 {
 		_, _, err = s.stepControl(ctx, term, &job.Job{Kind: job.Cancel, Account: d.account}, delivery.Page{Deliveries: page.Deliveries})
 	}

@@ -204,8 +204,12 @@ func (s *Service) tryStart(ctx context.Context, j job.Job) (job.Job, error) {
 }
 
 // create commits a new job. The caller has locked the account.
-func (s *Service) create(ctx context.Context, term uint64, j job.Job) (job.Job, error) {
-	if err := s.core.ProposeChange(ctx, term, command.AppendPutJob(nil, &j), describeStart(&j)); err != nil {
+func (s *Service) create(ctx context.Context, term uint64, j job.Job) (_ job.Job, err error) {
+	sealed := j
+	if sealed.Filter, err = s.sealFilter(&j); err != nil {
+		return job.Job{}, err
+	}
+	if err := s.core.ProposeChange(ctx, term, command.AppendPutJob(nil, &sealed), describeStart(&j)); err != nil {
 		time.AfterFunc(jobRetry, s.Wake) // if only the caller has given up, the job still starts
 		return job.Job{}, err
 	}
@@ -233,10 +237,17 @@ func (s *Service) Get(a account.ID, id job.ID) (job.Job, error) {
 	if !ok {
 		return job.Job{}, core.ErrNotFound
 	}
-	s.noteThrottle(&j)
-	s.noteAttempts(&j)
-	noteUnvisited(&j)
-	return j, nil
+	err := s.complete(&j)
+	return j, err
+}
+
+// complete turns a stored job into the one that users see.
+func (s *Service) complete(j *job.Job) (err error) {
+	s.noteThrottle(j)
+	s.noteAttempts(j)
+	noteUnvisited(j)
+	j.Filter, err = s.openFilter(j)
+	return err
 }
 
 // noteUnvisited adds the deliveries that a finished job never met to Job.Skipped. They stopped
@@ -266,9 +277,9 @@ func (s *Service) List(a account.ID) ([]job.Job, error) {
 		return left[j.Status == job.Running] < 0
 	})
 	for i := range list {
-		s.noteThrottle(&list[i])
-		s.noteAttempts(&list[i])
-		noteUnvisited(&list[i])
+		if err := s.complete(&list[i]); err != nil {
+			return nil, err
+		}
 	}
 	return list, nil
 }

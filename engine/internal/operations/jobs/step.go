@@ -83,7 +83,11 @@ func (s *Service) commitStep(ctx context.Context, term uint64, w *work, j *job.J
 	if j.Kind == job.Change {
 		return s.stepChange(ctx, term, w, j, limit)
 	}
-	page, err := s.page(walkFrom(j.After, j.Kind == job.Replay), j.Account, &j.Filter, j.After, limit)
+	f, err := s.openFilter(j)
+	if err != nil {
+		return 0, false, err
+	}
+	page, err := s.page(walkFrom(j.After, j.Kind == job.Replay), j.Account, &f, j.After, limit)
 	if err != nil {
 		return 0, false, err
 	}
@@ -123,7 +127,11 @@ func (s *Service) countJob(ctx context.Context, w *work) (err error) {
 			return err
 		}
 	}
-	n, next, err := s.countPage(j.Account, &j.Filter, c, w.counted, w.countedTo)
+	f, err := s.openFilter(j)
+	if err != nil {
+		return err
+	}
+	n, next, err := s.countPage(j.Account, &f, c, w.counted, w.countedTo)
 	if err != nil {
 		return err
 	}

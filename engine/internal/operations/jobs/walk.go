@@ -33,14 +33,7 @@ func (w walk) flip(id delivery.ID) delivery.ID {
 
 // page returns the deliveries after a cursor. Its Next is a cursor too.
 func (s *Service) page(w walk, a account.ID, f *delivery.Filter, cursor delivery.ID, limit int) (page delivery.Page, err error) {
-	err = s.core.Read(func(st *state.State) (err error) {
-		list := st.List
-		if w.oldestFirst {
-			list = st.ListOldestFirst
-		}
-		page, err = list(a, f, w.flip(cursor), limit)
-		return err
-	})
+	page, err = s.reader.ListWith(state.ListOptions{OldestFirst: w.oldestFirst}, a, f, w.flip(cursor), limit)
 	page.Next = w.flip(page.Next)
 	return page, err
 }
@@ -51,7 +44,10 @@ func (s *Service) page(w walk, a account.ID, f *delivery.Filter, cursor delivery
 // the pending deliveries newest first, so that none gets its turn before it is changed. Then it visits
 // the dead letters oldest first.
 func (s *Service) changePage(j *job.Job, c *amend.Change, limit int) (page delivery.Page, w walk, err error) {
-	f := j.Filter
+	f, err := s.openFilter(j)
+	if err != nil {
+		return page, w, err
+	}
 	w = walkFrom(j.After, !c.ChangesSend() || !j.After.IsZero())
 	if c.ChangesSend() {
 		f.Pending, f.Dead = !w.oldestFirst, w.oldestFirst

@@ -6,6 +6,7 @@ import (
 
 	"github.com/harepost/harepost/engine/internal/stored/codec"
 	"github.com/harepost/harepost/engine/internal/stored/protocol"
+	"github.com/harepost/harepost/internal/redaction"
 )
 
 // Params holds the parameters that sends have gained since release 0.2.0. A send, its stored record
@@ -43,6 +44,13 @@ type Params struct {
 	// WithholdResponse keeps the receiver's headers and body out of the callbacks. It is decided on
 	// acceptance, because the sender's key may be revoked before the attempt.
 	WithholdResponse bool `json:"-"`
+}
+
+// HidesBody reports whether no API shows or searches the body. That holds for every callback in
+// QStash's form, because it repeats the headers and the body of another send.
+func (p *Params) HidesBody() bool {
+	redacted, _ := redaction.Parse(p.QStash.Redact)
+	return redacted.Body || p.QStash.Enabled && p.CallbackOf != ""
 }
 
 // QStash holds the parameters that only QStash's API sets and shows.

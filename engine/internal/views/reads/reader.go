@@ -180,12 +180,21 @@ func (r *Reader) CheckBody(st *state.State, found *state.Stored) error {
 // List returns a page of an account's deliveries, newest first. The page starts after the
 // given id, or at the newest delivery if after is zero.
 func (r *Reader) List(a account.ID, f delivery.Filter, after delivery.ID, limit int) (delivery.Page, error) {
+	return r.ListWith(state.ListOptions{}, a, &f, after, limit)
+}
+
+// ListWith is List with options. It sets their MatchPayload.
+func (r *Reader) ListWith(o state.ListOptions, a account.ID, f *delivery.Filter, after delivery.ID, limit int) (delivery.Page, error) {
 	st, err := r.core.BeginRead()
 	if err != nil {
 		return delivery.Page{}, err
 	}
 	defer r.core.EndRead()
-	page, err := st.List(a, &f, after, limit)
+	if f.Payload != "" {
+		p := &payloadFilter{Reader: r, state: st, now: r.core.Now(), text: NewTextFinder(f.Payload), isDeleted: make(map[fanout.ID]bool)}
+		o.MatchPayload = p.matches
+	}
+	page, err := st.ListWith(o, a, f, after, limit)
 	if err != nil {
 		return delivery.Page{}, fmt.Errorf("engine: %w", err)
 	}

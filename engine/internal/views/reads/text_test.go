@@ -1,4 +1,4 @@
-package history
+package reads
 
 import (
 	"encoding/json"
@@ -36,8 +36,8 @@ func TestTextFinderIgnoresASCIICaseAndEscapes(t *testing.T) {
 		{`[12]`, "[1 2]", false},
 		{`a, b`, "a,b", false},
 	} {
-		f, payload := newTextFinder(c.text), []byte(c.payload)
-		if got := f.isIn(payload); got != c.want || string(payload) != c.payload {
+		f, payload := NewTextFinder(c.text), []byte(c.payload)
+		if got := f.IsIn(payload); got != c.want || string(payload) != c.payload {
 			t.Errorf("%q in %s: %v, want %v; the payload is now %s", c.text, c.payload, got, c.want, payload)
 		}
 	}
@@ -46,9 +46,9 @@ func TestTextFinderIgnoresASCIICaseAndEscapes(t *testing.T) {
 func FuzzTextFinderFindsWhatJSONEncodes(f *testing.F) {
 	f.Add("<a href=\"/\">\\u0041\u2028\x00😀")
 	f.Fuzz(func(t *testing.T, text string) {
-		finder := newTextFinder(text)
+		finder := NewTextFinder(text)
 		payload, _ := json.Marshal(text)
-		if !finder.isIn([]byte(text)) || utf8.ValidString(text) && !finder.isIn(payload) {
+		if !finder.IsIn([]byte(text)) || utf8.ValidString(text) && !finder.IsIn(payload) {
 			t.Errorf("%q is not found in itself or in %s", text, payload)
 		}
 	})

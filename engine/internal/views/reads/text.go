@@ -1,4 +1,4 @@
-package history
+package reads
 
 import (
 	"bytes"
@@ -9,16 +9,19 @@ import (
 	"unicode/utf8"
 )
 
-// A textFinder finds one text in payloads, whatever its ASCII case, JSON escapes and white space between JSON's tokens.
-type textFinder struct {
+// A TextFinder finds one text in payloads, whatever its ASCII case, JSON escapes and white space between JSON's tokens.
+type TextFinder struct {
 	text   []byte   // in lower case
 	tokens [][]byte // see appendTokens; the text may begin inside a string or outside
+	words  [][]byte // the parts between white space and punctuation; checking them is faster than comparing tokens
 
-	buf, marked []byte
+	written, unescaped, marked []byte // buffers
 }
 
-func newTextFinder(text string) textFinder {
-	f := textFinder{text: toLower([]byte(text))}
+// NewTextFinder returns a TextFinder for one goroutine.
+func NewTextFinder(text string) TextFinder {
+	f := TextFinder{text: toLower([]byte(text))}
+	f.words = bytes.FieldsFunc(f.text, func(r rune) bool { return strings.ContainsRune(jsonSpace+jsonPunctuation+`"`, r) })
 	for _, inString := range [...]bool{false, true} {
 		if tokens := appendTokens(nil, f.text, inString); !bytes.Equal(tokens, f.text) {
 			f.tokens = append(f.tokens, tokens)
@@ -27,30 +30,33 @@ func newTextFinder(text string) textFinder {
 	return f
 }
 
-// isIn reports whether a payload has the text. The payload need not be JSON.
-func (f *textFinder) isIn(payload []byte) bool {
-	if f.hasAny(payload, f.text) {
+// IsIn reports whether a payload has the text. The payload need not be JSON.
+func (f *TextFinder) IsIn(payload []byte) bool {
+	if f.load(payload); f.has(f.text) {
 		return true
 	}
-	if start := bytes.TrimLeft(payload, jsonSpace); len(f.tokens) == 0 || len(start) == 0 || start[0] != '{' && start[0] != '[' {
+	start := bytes.TrimLeft(payload, jsonSpace)
+	isJSON := len(start) > 0 && (start[0] == '{' || start[0] == '[')
+	lacks := func(word []byte) bool { return !f.has(word) }
+	if !isJSON || len(f.tokens) == 0 || slices.ContainsFunc(f.words, lacks) {
 		return false
 	}
 	f.marked = appendTokens(f.marked[:0], payload, false)
-	return f.hasAny(f.marked, f.tokens...)
+	f.load(f.marked)
+	return slices.ContainsFunc(f.tokens, f.has)
 }
 
-// hasAny reports whether a payload has one of the texts, as it is written or with its escapes resolved.
-func (f *textFinder) hasAny(payload []byte, texts ...[]byte) bool {
-	isInBuf := func(text []byte) bool { return bytes.Contains(f.buf, text) }
-	f.buf = toLower(append(f.buf[:0], payload...))
-	if slices.ContainsFunc(texts, isInBuf) {
-		return true
+// load prepares a payload for has.
+func (f *TextFinder) load(payload []byte) {
+	f.written, f.unescaped = toLower(append(f.written[:0], payload...)), f.unescaped[:0]
+	if bytes.IndexByte(payload, '\\') >= 0 {
+		f.unescaped = toLower(appendUnescaped(f.unescaped, payload))
 	}
-	if bytes.IndexByte(payload, '\\') < 0 {
-		return false
-	}
-	f.buf = toLower(appendUnescaped(f.buf[:0], payload))
-	return slices.ContainsFunc(texts, isInBuf)
+}
+
+// has reports whether the loaded payload has a text, as it is written or with its escapes resolved.
+func (f *TextFinder) has(text []byte) bool {
+	return bytes.Contains(f.written, text) || bytes.Contains(f.unescaped, text)
 }
 
 const jsonSpace, jsonPunctuation = " \t\r\n", "{}[]:,"

@@ -1,0 +1,68 @@
+package reads
+
+import (
+	"errors"
+	"time"
+
+	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/engine/state"
+)
+
+// A payloadFilter applies Filter.Payload to the deliveries of one page. It searches only what Get
+// would show, so a body that is dropped, erased or redacted never matches.
+type payloadFilter struct {
+	*Reader
+	state *state.State
+	now   time.Time
+	text  TextFinder
+
+	// The deliveries of a message are adjacent, and share its payload.
+	message     delivery.ID
+	wasFinished bool // a pending delivery keeps an expired payload
+	hadText     bool
+
+	isDeleted map[fanout.ID]bool // by application
+}
+
+// matches implements state.ListOptions.MatchPayload.
+func (p *payloadFilter) matches(d *delivery.Delivery, found *state.Stored) (_ bool, searchedBytes int, err error) {
+	if !d.Message.ID.IsZero() {
+		return p.matchesMessage(d, found)
+	}
+	if d.HidesBody() || !found.Row.HasBody {
+		return false, 0, nil
+	}
+	body := found.Row.Body
+	if d.Sealed {
+		cipher, err := p.vault.Sealer(account.ID(d.Account), d.ID)
+		if err != nil {
+			return false, 0, err
+		}
+		if body, err = p.vault.OpenBody(cipher, body); err != nil {
+			return false, 0, err
+		}
+	}
+	return p.text.IsIn(body), len(body), nil
+}
+
+func (p *payloadFilter) matchesMessage(d *delivery.Delivery, found *state.Stored) (_ bool, searchedBytes int, err error) {
+	if d.Message.ID == p.message && found.Status.Final() == p.wasFinished {
+		return p.hadText, 0, nil
+	}
+	content, err := p.Payload(p.state, found, &delivery.Record{Account: d.Account, Message: d.Message}, p.now)
+	if err != nil && !errors.Is(err, fanout.ErrPayloadGone) {
+		return false, 0, err
+	}
+	p.message, p.wasFinished, p.hadText = d.Message.ID, found.Status.Final(), err == nil && p.text.IsIn(content.Payload)
+	if !p.hadText {
+		return false, len(content.Payload), nil
+	}
+	isDeleted, isKnown := p.isDeleted[d.Message.App]
+	if !isKnown {
+		isDeleted, err = ofDeletedApp(p.state, found)
+	}
+	p.isDeleted[d.Message.App], p.hadText = isDeleted, !isDeleted
+	return p.hadText, len(content.Payload), err
+}
