@@ -43,3 +43,30 @@ func TestEndpointIsDeletedBesideTheLastRelease(t *testing.T) {
 	waiting.AwaitAttempts(2)
 	c.stopAndCheck()
 }
+
+func TestJobByPayloadWaitsForTheUpgradeAndSurvivesAFailover(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, harnesstest.LastReleased(t), "--dev", svixuser.EncryptionFlag(t))
+	first := c.Nodes[0]
+	c.upgrade(first)
+	c.lead(first)
+	anyone := c.org(first).Root()
+	v1 := anyone.As(anyone.Admin().Post("/v1/accounts", `{"name":"shop"}`).Is(201).Text("api_key"))
+	target := svixuser.NewReceiver(t, 200).URL
+	for _, currency := range []string{"XXX", "EUR", "XXX", "XXX", "XXX"} {
+		v1.Post("/v1/send", `{"target":%q,"delay_ms":3600000,"body":{"currency":%q}}`, target, currency).Is(202)
+	}
+	const cancel = `{"filter":{"payload":"xxx"},"rate_per_second":1}`
+	v1.Read("/v1/deliveries?payload=xxx").Count(4)
+	v1.Post("/v1/deliveries/cancel", cancel).Is(409).Mentions("upgrade it first")
+
+	c.upgrade(c.Nodes[1])
+	c.upgrade(c.Nodes[2])
+	c.lead(first)
+	job := "/v1/jobs/" + v1.Post("/v1/deliveries/cancel", cancel).Is(202).Text("job_id")
+	c.lead(c.Nodes[1])
+	svixuser.WaitFor(t, "the job to end", func() bool { return v1.Read(job).Text("status") == "done" })
+	v1.Read(job).Has(`{"done":4}`).Field("filter").Has(`{"payload":"xxx"}`)
+	v1.Read("/v1/deliveries?status=pending").Count(1)
+	c.stopAndCheck()
+}

@@ -145,6 +145,32 @@ test("a search shows how far back it looked, and continues", async (t) => {
   assert.equal(await rows(page, "Deliveries").first().getAttribute("data-key"), data[50].queue_id);
 });
 
+test("sends with a text in their payload are found and canceled, and the others are kept", async (t) => {
+  const account = await createAccount(server);
+  for (const currency of ["XXX", "EUR", "XXX"]) await account.send("queued", `${url}/${currency}`, { ...LATER, body: { currency } });
+  const page = await openConsole(t, server, account.key, "/deliveries");
+  await moreFilters(page);
+  await field(page, "Payload contains").fill('"currency": "XXX"');
+  await follow(button(page, "Apply"));
+  await seeRows(page, "Deliveries", 2);
+  await checkView(page, "console-deliveries-payload");
+  await follow(link(page, "Change or cancel in bulk"));
+  await see(page, '"currency": "XXX"');
+  await checkView(page, "console-deliveries-payload-bulk");
+  await button(page, "Cancel these deliveries").click();
+  await see(page.getByRole("dialog"), "Cancel 2 pending deliveries?");
+  await button(page.getByRole("dialog"), "Cancel them").click();
+  await see(page, "2 of 2");
+  await checkView(page, "console-deliveries-payload-job");
+  const { data } = await account.api("GET", "/v1/deliveries?status=pending");
+  assert.deepEqual(data.map((row) => row.target), [`${url}/EUR`]);
+
+  const blind = await account.api("POST", "/v1/keys", { payloads: false });
+  const other = await openConsole(t, server, blind.api_key, "/deliveries");
+  await moreFilters(other);
+  assert.equal(await field(other, "Payload contains").count(), 0);
+});
+
 test("a waiting delivery shows why and until when, and can be canceled", async (t) => {
   const account = await createAccount(server);
   const id = await account.send("queued", `${url}/later`, LATER);

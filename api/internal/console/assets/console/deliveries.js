@@ -21,7 +21,7 @@ const pageSize = 50;
 // The server examines a bounded number of deliveries for each request.
 const maxRequestsPerPage = 5;
 
-const moreFilters = ["app", "event_type", "destination", "label", "response_status", "cause", "queue", "schedule_id", "since"];
+const moreFilters = ["payload", "app", "event_type", "destination", "label", "response_status", "cause", "queue", "schedule_id", "since"];
 
 const whenDue = (at) => (new Date(at) > Date.now() ? fromNow(at) : "due");
 
@@ -100,7 +100,7 @@ function results({ rows, cursor, searchedUntil }, query) {
 function nothingFound(query) {
   if (query.cursor) return empty("No older deliveries match");
   if (Object.keys(readFilter(query)).length > 0) {
-    return empty("No deliveries match", "Change or clear the filters. Text is case-sensitive.");
+    return empty("No deliveries match", "Change or clear the filters. Text is case-sensitive, except in payloads.");
   }
   return empty("No deliveries yet", "Send a webhook, and it appears here.", nextStep("delivery"));
 }

@@ -71,7 +71,7 @@ export async function failuresView({ query, signal }) {
       description: "Dead letters wait for a replay. Retrying deliveries continue by themselves; once their receiver works, you can retry them now.",
       actions: groups.toggle,
     }),
-    filterForm("/failures", query, ["destination", "app"], ["event_type", "label", "since"]),
+    filterForm("/failures", query, ["destination", "app"], ["payload", "event_type", "label", "since"]),
     query.failed_since && h("small", {}, "Deliveries that have since been replayed with success, or purged, are not listed."),
     groups.element,
     jobs.element,

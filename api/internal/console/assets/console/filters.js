@@ -16,6 +16,7 @@ const labels = {
   event_type: "Event type",
   destination: "Destination",
   target_contains: "Target contains",
+  payload: "Payload contains",
   label: "Label",
   response_status: "Response status",
   cause: "Cause",
@@ -101,7 +102,8 @@ export function filterForm(route, query, shown, more) {
     if (filter.app && filter.app !== query.app) filter.app = await findCustomer(filter.app);
     await navigate(href(route, filter));
   }
-  const others = fields([...more, ...active]).filter((name) => !shown.includes(name));
+  const offered = more.filter((name) => name !== "payload" || session.payloads);
+  const others = fields([...offered, ...active]).filter((name) => !shown.includes(name));
   const inUse = others.filter((name) => active.includes(name)).length;
   const rest = h("details", { open: inUse > 0 },
     h("summary", {}, "More filters", inUse > 0 && ` (${inUse} in use)`),

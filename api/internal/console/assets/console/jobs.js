@@ -11,7 +11,7 @@ import { time } from "../shared/time.js";
 import { badge, button, card, facts, idText, notice, toast } from "../shared/widgets.js";
 import { describeFilter } from "./filters.js";
 import { customerLink, endpointLink, hrefIn } from "./names.js";
-import { api, apiOf, href, may } from "./session.js";
+import { api, apiOf, href, may, session } from "./session.js";
 
 const defaultRate = 50;
 const recentJobs = 5;
@@ -121,6 +121,7 @@ async function toastResult(client, { job_id: id }) {
 function attemptURLs(job) {
   const { filter: { host, ...filter }, resend } = job;
   const selection = resend ? { app: resend.app_id, endpoint: resend.endpoint_id } : { destination: host, ...filter };
+  if (!session.payloads) delete selection.payload; // it is masked, and the list would be refused
   // The replay has changed the deliveries' status and cause.
   const list = (query) => hrefIn(job, "/deliveries", { ...selection, status: null, cause: null, response_status: null, ...query });
   return { failed: list({ failed_since: job.created_at }), waiting: list({ status: "pending" }) };
