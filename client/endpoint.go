@@ -13,7 +13,7 @@ type Endpoint struct {
 	UID          string            `json:"uid,omitempty"`
 	URL          string            `json:"url"`
 	Description  string            `json:"description"`
-	EventTypes   []string          `json:"eventTypes,omitempty"`   // empty: all
+	EventTypes   []string          `json:"eventTypes,omitempty"`   // names, and wildcards such as order.*; empty: all
 	Channels     []string          `json:"channels,omitempty"`     // empty: all
 	ThrottleRate int               `json:"throttleRate,omitempty"` // attempts per second; 0: no limit
 	Metadata     map[string]string `json:"metadata,omitempty"`

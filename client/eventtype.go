@@ -9,7 +9,7 @@ import (
 )
 
 // An EventType describes one kind of message in the portal's catalog. Endpoints subscribe to it by
-// its name.
+// its name, or with a wildcard such as order.*.
 type EventType struct {
 	Name         string                     `json:"name"`
 	Description  string                     `json:"description"` // Markdown

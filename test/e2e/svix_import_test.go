@@ -107,6 +107,20 @@ func TestSvixImportCopiesAnotherServer(t *testing.T) {
 	r.check(exitFailed, "{0 1 0} not_in_source")
 }
 
+func TestSvixImportKeepsAWildcardThatTestMessagesFollow(t *testing.T) {
+	t.Parallel()
+	s, source := startDevUser(t)
+	source.run(exitOK, "event-types", "create", "order.paid", "--schema", `{"examples":[{"n":1}]}`)
+	source.run(exitOK, "event-types", "create", "orders.paid")
+	source.run(exitOK, "apps", "create", "Shop", "--uid", "shop")
+	source.run(exitOK, "endpoints", "create", "shop", cmdtest.RefusingURL(), "--uid", "erp", "--event-type", "order.*")
+	r := newImportRun(t, s.URL, s.devKey())
+	r.check(exitOK, "{1 0 0}", "--trust-urls")
+	r.prints("order.*", exitOK, "endpoints", "get", "shop", "erp")
+	r.run(exitOK, "endpoints", "test", "shop", "erp", "order.paid")
+	r.prints("does not subscribe to orders.paid", exitConflict, "endpoints", "test", "shop", "erp", "orders.paid")
+}
+
 func TestSvixImportNeverLosesHiddenValuesSilently(t *testing.T) {
 	t.Parallel()
 	s, source := startDevUser(t)

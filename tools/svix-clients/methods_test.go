@@ -116,7 +116,7 @@ func (c *tour) endpoints() {
 	c.equal(status(api.Create(c.ctx, app, models.EndpointIn{Url: "no URL"}, nil)), 422)
 	id := must(api.Create(c.ctx, app, models.EndpointIn{Url: c.receiver + "/old"}, nil)).Id
 	c.equal(must(api.Update(c.ctx, app, id, models.EndpointUpdate{Url: c.receiver, Uid: new(endpoint)})).Url, c.receiver)
-	types := []string{eventType}
+	types := []string{eventType, "order.*"}
 	c.equal(must(api.Patch(c.ctx, app, id, models.EndpointPatch{FilterTypes: utils.NewNullable(types)})).Url, c.receiver)
 	c.equal(must(api.Get(c.ctx, app, endpoint)).FilterTypes, types)
 	c.equal(must(api.List(c.ctx, app, nil)).Data[0].Id, id)

@@ -324,6 +324,12 @@ components:
       maxLength: 256
       description: "An event type, in letters, digits, ., _ and -. An inbox also takes its provider's spelling, such as orders/create."
       examples: [order.paid]
+    SubscribedType:
+      type: string
+      pattern: '^[^*]+(\.\*)?$'
+      maxLength: 258
+      description: "An event type, or a wildcard: a name followed by `.*`. `order.*` selects order.paid, order.item.added and future types of that group, but neither order nor orders.paid. An inbox also takes its provider's spelling, such as orders/create."
+      examples: [order.paid, order.*]
     OptionalName:
       type: [string, 'null']
       pattern: '^[A-Za-z0-9._-]+$'
@@ -350,9 +356,9 @@ components:
       examples: [{plan: gold}]
     EventTypes:
       type: [array, 'null']
-      items: {$ref: SelectedType}
+      items: {$ref: SubscribedType}
       maxItems: 1024
-      description: The event types that the endpoint receives, or null for all. They must exist, except in an inbox, where each also selects the types that continue it after a dot. Only an application's token may send an empty list, which also means all.
+      description: The event types that the endpoint receives, or null for all. They must exist, and a wildcard must match one, except in an inbox, where each name also selects the types that continue it after a dot. Only an application's token may send an empty list, which also means all.
       examples: [[order.paid]]
     EndpointChannels:
       type: [array, 'null']
@@ -1167,7 +1173,7 @@ components:
         uid: {$ref: OptionalName, description: "Your own id for it, unique among the application's endpoints. It must not start with ep_."}
         type: {type: [string, 'null'], enum: [pollingEndpoint, null], description: The only type}
         status: {type: [string, 'null'], enum: [enabled, disabled, null], description: 'A disabled destination gets no new messages. Default: enabled.'}
-        eventTypes: {type: [array, 'null'], items: {$ref: SelectedType}, maxItems: 1024, description: The event types that it receives; null or empty for all, examples: [[order.paid]]}
+        eventTypes: {type: [array, 'null'], items: {$ref: SubscribedType}, maxItems: 1024, description: The event types that it receives; null or empty for all, examples: [[order.paid]]}
         channels: {type: [array, 'null'], items: {$ref: Channel}, maxItems: 10, description: It receives only messages that have one of these channels; null or empty for all messages., examples: [[eu]]}
         metadata: {$ref: Metadata}
       examples: [{uid: laptop, type: pollingEndpoint, status: enabled}]

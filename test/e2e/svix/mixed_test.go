@@ -70,3 +70,30 @@ func TestJobByPayloadWaitsForTheUpgradeAndSurvivesAFailover(t *testing.T) {
 	v1.Read("/v1/deliveries?status=pending").Count(1)
 	c.stopAndCheck()
 }
+
+func TestWildcardWaitsForTheLastNodeAndThenHoldsOnEveryLeader(t *testing.T) {
+	t.Parallel()
+	const wildcard = `{"eventTypes":["order.*"]}`
+	c := startCluster(t, harnesstest.LastReleased(t), "--dev")
+	c.upgrade(c.Nodes[0])
+	c.upgrade(c.Nodes[1])
+	c.lead(c.Nodes[0])
+	org, old := c.org(c.Nodes[0]), c.Nodes[2]
+	org.NewEventTypes("order.paid")
+	app, ep, r := svixuser.Subscribe(org, 200)
+	ep.Retry503 = false
+	ep.Patch("", wildcard).Is(503).Mentions("ends in .*").Mentions(old.ID).Mentions("upgrade it first")
+	ep.Patch("", `{"eventTypes":["order.paid"]}`).Is(200)
+
+	c.upgrade(old)
+	svixuser.WaitFor(t, "the wildcard to be accepted", func() bool { return ep.Patch("", wildcard).Status == 200 })
+	var sent []svixuser.Resource
+	for _, n := range c.Nodes {
+		c.lead(n)
+		app.Send("orders.paid")
+		sent = append(sent, app.Send("order.item.added"))
+		sent[len(sent)-1].AwaitAttempts(1)
+	}
+	r.Got(sent...)
+	c.stopAndCheck()
+}

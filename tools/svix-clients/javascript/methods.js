@@ -96,6 +96,7 @@ await eventType.delete("user.new");
 await rejects(endpoint.create("shop", { url: "no URL" }), (e) => e.code === 422 && e.body.detail[0].loc[1] === "url");
 const erp = await endpoint.create("shop", { url: `${url}/old` });
 equal((await endpoint[upsert]("shop", erp.id, { url, uid: "erp" })).url, url);
+equal((await endpoint.patch("shop", erp.id, { [eventTypes]: ["order.*"] }))[eventTypes], ["order.*"]);
 equal((await endpoint.patch("shop", erp.id, { [eventTypes]: ["order.paid"] })).url, url);
 equal((await endpoint.get("shop", "erp"))[eventTypes], ["order.paid"]);
 equal(ids(await endpoint.list("shop")), [erp.id]);

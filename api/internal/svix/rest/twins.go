@@ -35,7 +35,7 @@ func ReadRate(in *fields.Object) Twins[int] {
 // ReadSubscription reads the event types that an endpoint receives.
 func (c *Call) ReadSubscription(in *fields.Object, minItems, maxItems int) Twins[[]string] {
 	t := NewTwins(in, "eventTypes", "filterTypes", slices.Equal[[]string])
-	t.Newer, t.Older = c.ReadTypeNames(t.newer, minItems, maxItems), c.ReadTypeNames(t.older, minItems, maxItems)
+	t.Newer, t.Older = ReadSet(t.newer, minItems, maxItems, c.readSubscribedType), ReadSet(t.older, minItems, maxItems, c.readSubscribedType)
 	return t
 }
 

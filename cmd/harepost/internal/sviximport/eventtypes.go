@@ -9,6 +9,7 @@ import (
 
 	"github.com/harepost/harepost/client"
 	"github.com/harepost/harepost/cmd/harepost/internal/svixapi"
+	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/internal/apicall"
 )
 
@@ -57,6 +58,9 @@ func (im *importer) copyEventType(ctx context.Context, t svixapi.EventType, exis
 // subscribed to a type that was expunged, but the destination accepts only types that it has.
 func (im *importer) ensureEventTypes(ctx context.Context, names []string) error {
 	for _, name := range names {
+		if fanout.IsWildcard(name) {
+			continue
+		}
 		ensure, _ := im.eventTypes.LoadOrStore(name, sync.OnceValue(func() error {
 			t := svixapi.EventType{EventType: client.EventType{Name: name, Archived: true}}
 			err := im.Source.Get(ctx, svixapi.EventTypePath(name), &t) // it may be newer than the list

@@ -3,7 +3,6 @@ package customers
 import (
 	"context"
 	"errors"
-	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -140,11 +139,11 @@ func nameEndpoint(ep *fanout.Endpoint) customer.Endpoint {
 	return customer.Endpoint{ID: fanout.EndpointPrefix.Format(ep.ID), UID: ep.UID, URL: url}
 }
 
-// Subscribers counts the account's endpoints that have chosen an event type by name. It reads all.
+// Subscribers counts the account's endpoints that have chosen an event type, by name or wildcard. It reads all.
 func (s *Service) Subscribers(of uint64, eventType string) (n int, err error) {
 	a := account.ID(of)
 	err = s.catalog.EachEndpoint(a, func(record.EndpointSummary) bool { return true }, func(ep *fanout.Endpoint) {
-		if !slices.Contains(ep.EventTypes, eventType) {
+		if !ep.HasChosen(eventType) {
 			return
 		}
 		// An inbox's event types are in no catalog, and a deleted application leaves its endpoints for a while.

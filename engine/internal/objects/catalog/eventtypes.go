@@ -52,6 +52,17 @@ func (s eventTypes) EventTypes(_ context.Context, a account.ID, c fanout.Cursor[
 	return typesOf(s.store).List(a, c, keep)
 }
 
+// HasEventTypeIn reports whether a wildcard selects an event type that is visible and not archived.
+// isVisible must not call the Service.
+func (s eventTypes) HasEventTypeIn(a account.ID, wildcard string, isVisible func(*fanout.EventType) bool) (bool, error) {
+	// The group follows its wildcard in the list, because * sorts before each character of a name.
+	page, err := typesOf(s.store).List(a, fanout.Cursor[string]{From: wildcard, Limit: 1}, func(t *fanout.EventType) bool {
+		isPastGroup := !fanout.Selects(wildcard, t.Name)
+		return isPastGroup || !t.Archived && isVisible(t)
+	})
+	return len(page.Items) > 0 && fanout.Selects(wildcard, page.Items[0].Name), err
+}
+
 // CreateEventType creates an event type or replaces an archived one. Any other type with the same
 // name is an ErrConflict.
 func (s eventTypes) CreateEventType(ctx context.Context, a account.ID, t fanout.EventType) (fanout.EventType, error) {

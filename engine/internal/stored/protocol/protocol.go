@@ -26,7 +26,7 @@ const (
 	Release0_5  = 6 // a body may be compressed before it is encrypted
 	Release0_7  = 7 // a change may add a manual attempt, also to a send
 	Release0_8  = 8 // a later time withdraws that attempt
-	Release0_11 = 9 // an account's policy may leave the number of attempts to the default; a trim may keep dead letters; a send that was once delivered blocks no order; a job as of its dry run, or by a text in the payload; a catch-up; the history notes a skip
+	Release0_11 = 9 // an account's policy may leave the number of attempts to the default; a trim may keep dead letters; a send that was once delivered blocks no order; a job as of its dry run, or by a text in the payload; a catch-up; the history notes a skip; wildcards in an endpoint's event types
 
 	// Base is the newest version that the last release reads, and so every node of a cluster.
 	Base = Release0_8

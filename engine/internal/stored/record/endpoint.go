@@ -113,6 +113,9 @@ func endpointFields(c *codec.Coder, ep *fanout.Endpoint) {
 	if c.Optional(12, protocol.Release0_4, "polling endpoints", len(ep.PollTokens) > 0) {
 		c.Secret(func(c *codec.Coder) { secretFields(c, &ep.PollTokens) })
 	}
+	if c.Optional(13, protocol.Release0_11, "an event type that ends in .*", ep.HasWildcard) {
+		c.Bool(&ep.HasWildcard)
+	}
 }
 
 func credentialFields(c *codec.Coder, ep *fanout.Endpoint) {

@@ -80,9 +80,7 @@ func (sel *Selector) rule() (search, func(*view, hit) (delivery.ID, bool)) {
 			return h.message, v.startsFailures(h, sel.Endpoint, period) && !v.isTest(h.message)
 		}
 	case fanout.Missing, fanout.Missed:
-		if !sel.Receiver.OfInbox { // whose types also select longer ones
-			q.Filter.EventTypes = sel.Receiver.EventTypes
-		}
+		q.Filter.EventTypes = sel.Receiver.ExactTypes()
 		return q.search(keys.SpaceMessageIndex, fanout.ID{}, anyClass), func(v *view, h hit) (delivery.ID, bool) {
 			hasDelivery := v.hasDelivery(h.id, sel.Endpoint)
 			if hasDelivery && (sel.Kind == fanout.Missing || !sel.hasEndedUndelivered(v, h.id)) {
