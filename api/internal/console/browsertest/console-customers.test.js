@@ -217,7 +217,7 @@ test("many event types are paged, and an endpoint can choose any of them", async
   await account.api("POST", "/api/v1/app", { name: "Shop", uid: "shop" });
   const { id } = await account.api("POST", "/api/v1/app/shop/endpoint", { url: receiver.url, eventTypes: ["type.n1500"] });
   await page.goto(`/console/apps/shop/endpoints/${id}/edit`);
-  await button(page, "Show more (951 left)").waitFor();
+  await button(page, "Show more (952 left)").waitFor();
   assert(await field(page, "type.n1500").isChecked());
   for (const name of ["type.n2000", "type.n1999"]) {
     await field(page, "Search event types").fill(name);

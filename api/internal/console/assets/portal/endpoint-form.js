@@ -14,6 +14,7 @@ import { atField, changes, changesCheck, metadataField, readNames, readStrings }
 import { href, link } from "./links.js";
 import { loadAll } from "./paging.js";
 import { restrictionWarning } from "./restriction.js";
+import { isWildcard, selectsType, wildcardsOf } from "./subscription.js";
 import { confirmSubscription } from "./waiting.js";
 
 const minTypesForSearch = 8;
@@ -30,19 +31,36 @@ const labels = {
   trustUrl: "The URL is in your own network",
 };
 
+/**
+ * Returns a catalog's event types, with a wildcard before each group.
+ * @param {{name: string, description: string}[]} catalog
+ */
+function withWildcards(catalog) {
+  const wildcards = [...new Set(catalog.flatMap(({ name }) => wildcardsOf(name)))]
+    .map((name) => ({ name, description: `All ${name.slice(0, -2)} events, including future ones` }));
+  return [...catalog, ...wildcards].sort((a, b) => (a.name < b.name ? -1 : 1));
+}
+
 function eventTypePicker(catalog, initial) {
   const chosen = new Set(initial);
+  const offered = withWildcards(catalog);
   // An endpoint keeps a type that is archived or hidden. Dropping it could mean "all types".
-  const unlisted = initial.filter((name) => !catalog.some((type) => type.name === name))
+  const unlisted = initial.filter((name) => !offered.some((type) => type.name === name))
     .map((name) => ({ name, description: "Not in the catalog" }));
-  const types = [...catalog, ...unlisted];
+  const types = [...offered, ...unlisted];
   if (types.length === 0) return null;
   const list = h("div", { class: "choices stack tight", onchange });
   const status = h("small", { role: "status" });
   const values = h("div", { hidden: true }); // the list has only some of the chosen types
+  const eventTypes = types.filter(({ name }) => !isWildcard(name));
 
+  /** @param {string} name A type within a chosen group is checked, and cannot be left out. */
+  function stateOf(name) {
+    const disabled = wildcardsOf(name).some((wildcard) => wildcard !== name && chosen.has(wildcard));
+    return { disabled, checked: disabled || chosen.has(name) };
+  }
   const box = (type) => checkbox(type.name, {
-    value: type.name, checked: chosen.has(type.name),
+    value: type.name, ...stateOf(type.name),
     hint: (type.deprecated ? "Deprecated. " : "") + summaryOf(type),
   });
   function showTypes(text) {
@@ -55,12 +73,15 @@ function eventTypePicker(catalog, initial) {
   function showChosen() {
     fill(values, types.filter(({ name }) => chosen.has(name))
       .map(({ name }) => h("input", { type: "hidden", name: "eventTypes", value: name })));
+    const names = [...chosen];
+    const received = eventTypes.filter(({ name }) => selectsType(names, name));
     fill(status, chosen.size > 0
-      ? `The endpoint receives ${count(chosen.size, "event type")}.`
+      ? `The endpoint receives ${count(received.length, "event type")}${names.some(isWildcard) ? ", and future ones in the selected groups" : ""}.`
       : "With none selected, the endpoint receives all event types, including future ones.");
   }
   function onchange({ target }) {
     chosen[target.checked ? "add" : "delete"](target.value);
+    for (const shown of list.querySelectorAll("input")) Object.assign(shown, stateOf(shown.value));
     showChosen();
   }
 
@@ -68,8 +89,8 @@ function eventTypePicker(catalog, initial) {
   showChosen();
   return h("fieldset", { class: "stack tight" },
     h("legend", {}, labels.eventTypes),
-    types.length >= minTypesForSearch && h("input", {
-      type: "search", placeholder: `Search ${count(types.length, "event type")}`, "aria-label": "Search event types",
+    eventTypes.length >= minTypesForSearch && h("input", {
+      type: "search", placeholder: `Search ${count(eventTypes.length, "event type")}`, "aria-label": "Search event types",
       oninput: ({ target }) => showTypes(target.value),
       onkeydown: (event) => event.key === "Enter" && event.preventDefault(),
     }),

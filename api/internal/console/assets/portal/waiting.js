@@ -24,9 +24,10 @@ function receives({ eventTypes, channels }, message) {
 
 /**
  * Reports whether new names may select fewer messages. Without names, an endpoint receives all.
- * @type {(old?: string[] | null, names?: string[] | null) => boolean}
+ * @type {(old?: string[] | null, names?: string[] | null, selects?: (names: string[], name: string) => boolean) => boolean}
  */
-const selectsFewer = (old, names) => Boolean(names && (!old || old.some((name) => !names.includes(name))));
+const selectsFewer = (old, names, selects = (names, name) => names.includes(name)) =>
+  Boolean(names && (!old || old.some((name) => !selects(names, name))));
 
 /**
  * Asks before a new subscription drops waiting messages, and reports whether to save it.
@@ -34,7 +35,7 @@ const selectsFewer = (old, names) => Boolean(names && (!old || old.some((name) =
  * @param {Partial<Subscription>} changed
  */
 export async function confirmSubscription(endpoint, changed) {
-  if (endpoint.polling || !(selectsFewer(endpoint.eventTypes, changed.eventTypes) || selectsFewer(endpoint.channels, changed.channels))) return true;
+  if (endpoint.polling || !(selectsFewer(endpoint.eventTypes, changed.eventTypes, selectsType) || selectsFewer(endpoint.channels, changed.channels))) return true;
   /** @type {{data: Message[], done: boolean}[]} */
   const pages = await Promise.all([pending, retrying].map((status) =>
     app.get(path`/endpoint/${endpoint.id}/msg`, { status, limit: maxExamined, with_content: false })));

@@ -7,7 +7,7 @@ import { localTime } from "../../shared/time.js";
 import { app, may } from "../context.js";
 import { readObject } from "../fields.js";
 import { typeLabel } from "../names.js";
-import { selectsType } from "../subscription.js";
+import { isWildcard, selectsType } from "../subscription.js";
 
 const maxOffered = 25;
 
@@ -25,7 +25,8 @@ export async function sampleFields({ eventTypes }, wanted) {
   const newest = mayRead ? (await app.get("/msg", { limit: maxOffered, with_content: false })).data : [];
   /** @param {{eventType: string}} message */
   const rank = ({ eventType }) => (selectsType(eventTypes, eventType) ? 0 : 1);
-  const stored = newest.toSorted((a, b) => rank(a) - rank(b))
+  const ranked = newest.toSorted((a, b) => rank(a) - rank(b));
+  const stored = ranked
     .map(({ id, eventType, eventId, timestamp }) => [id, `${typeLabel(eventType)}, ${localTime(timestamp)}${eventId ? `, ${eventId}` : ""}`]);
   const isOlder = wanted && !newest.some(({ id }) => id === wanted);
   return [
@@ -37,7 +38,7 @@ export async function sampleFields({ eventTypes }, wanted) {
       : h("p", {}, "Your access does not include the payloads of messages, so type one."),
     onlyIf(({ sample }) => sample === "id", input("Message or event ID", { name: "msgId", value: wanted })),
     onlyIf(({ sample = "typed" }) => sample === "typed",
-      input("Event type", { name: "eventType", value: eventTypes?.[0] ?? newest[0]?.eventType ?? "example.created" }),
+      input("Event type", { name: "eventType", value: eventTypes?.find((name) => !isWildcard(name)) ?? ranked[0]?.eventType ?? "example.created" }),
       textarea("Payload", { name: "payload", placeholder: '{"total": 12900}' })),
   ];
 }
