@@ -66,7 +66,7 @@ func (a appArgs) unknownTypeWarning(sh *terminal.Shell, api *remote.Session, nam
 			names = append(names, t.Name)
 		}
 	}
-	warning := fmt.Sprintf("the event type %s is unknown, so only endpoints for all event types get it", name)
+	warning := fmt.Sprintf("the event type %s is unknown, so only endpoints for all event types or with a matching wildcard get it", name)
 	if near := nearest.Names(name, names); len(near) > 0 {
 		return warning + nearest.Question(near)
 	}
