@@ -12,19 +12,39 @@ import (
 	"github.com/harepost/harepost/test/svixuser"
 )
 
-func TestServerOpensDataWithCommands9(t *testing.T) {
+// commands9 has the fields of the files expected.json.
+type commands9 struct {
+	APIKey        string `json:"api_key"`
+	Replayed, Job string
+}
+
+func openCommands9(t *testing.T, archive string) (org svixuser.Resource, stored commands9) {
 	t.Parallel()
-	root := cmdtest.Extract(t, "testdata/commands-9/data.tar.gz")
-	var stored struct {
-		APIKey   string `json:"api_key"`
-		Replayed string
-	}
+	root := cmdtest.Extract(t, "testdata/commands-9/"+archive)
 	text, err := os.ReadFile(filepath.Join(root, "expected.json"))
 	must.NoError(t, err)
 	must.NoError(t, json.Unmarshal(text, &stored))
 	w := startWorld(t, "--data-dir", filepath.Join(root, "data"), "--retention-messages", "876000h")
-	org := svixuser.APIAt(t, strings.TrimPrefix(w.server.URL, "http://"), stored.APIKey)
+	return svixuser.APIAt(t, strings.TrimPrefix(w.server.URL, "http://"), stored.APIKey), stored
+}
 
+func TestServerOpensJobsAndWildcardsOfCommands9(t *testing.T) {
+	org, stored := openCommands9(t, "jobs.tar.gz")
+	job := "/v1/jobs/" + stored.Job
+	svixuser.WaitFor(t, "the job to end", func() bool { return org.Root().Read(job).Text("status") == "done" })
+	org.Root().Read(job).Has(`{"done":3}`).Field("filter").Has(`{"payload":"XXX"}`)
+	org.Root().Read("/v1/deliveries?status=pending&destination=flow:held").Count(1)
+
+	app := org.Child("/app", "acme")
+	app.Read("/endpoint/erp").Has(`{"filterTypes":["order.*"]}`)
+	app.Read("/attempt/msg/skipped?with_content=true").Mentions("skipped in its endpoint's order")
+	app.Read("/msg/missed/endpoint").Count(1)
+	app.Send("order.item.added").Read("/endpoint").Count(1)
+	app.Send("orders.paid").Read("/endpoint").Count(0)
+}
+
+func TestServerOpensDataWithCommands9(t *testing.T) {
+	org, stored := openCommands9(t, "data.tar.gz")
 	org.Root().Read("/v1/default-policy").Has(`{"base_delay_ms":2000,"max_attempts":25,"attempts_source":"server"}`)
 	org.Root().Read("/v1/deliveries/" + stored.Replayed).Has(`{"status":"rejected"}`)
 	receiver := svixuser.NewReceiver(t, 200)
