@@ -103,13 +103,15 @@ func TestAttemptThatMeetsItsCancellationLeavesOneReason(t *testing.T) {
 
 func TestDryRunWaitsForTheRecordsOfEarlierAttempts(t *testing.T) {
 	withClinic(t, nil, func(c *clinic) {
+		responds := make(chan struct{})
 		c.reply("/", func(res *transport.Result) {
-			time.Sleep(2 * time.Second)
+			<-responds
 			replyUnavailable(res)
 		})
 		c.send("/", 1, nil)
 		unblock := blockApplier(c.t, c.e, command.AppendTrim(nil, &command.Trim{}))
-		letPass(2 * time.Second)
+		close(responds)
+		letPass(time.Second)
 		var hasReturned atomic.Bool
 		go func() {
 			c.e.Jobs().AsOf(c.t.Context(), time.Time{})

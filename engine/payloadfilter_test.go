@@ -12,11 +12,11 @@ import (
 )
 
 // orderOfSize returns JSON of about that size, which compresses like a real order.
-func orderOfSize(bytes int) string {
+func orderOfSize(random *rand.Rand, bytes int) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, `{"id":"ord_%x","currency":"EUR","email":"user%d@example.com","items":[`, rand.Uint64(), rand.IntN(1e6))
+	fmt.Fprintf(&b, `{"id":"ord_%x","currency":"EUR","email":"user%d@example.com","items":[`, random.Uint64(), random.IntN(1e6))
 	for b.Len() < bytes-60 {
-		fmt.Fprintf(&b, `{"sku":"SKU-%06d","name":"Item %x","price":%d},`, rand.IntN(1e6), rand.Uint32(), rand.IntN(1e5))
+		fmt.Fprintf(&b, `{"sku":"SKU-%06d","name":"Item %x","price":%d},`, random.IntN(1e6), random.Uint32(), random.IntN(1e5))
 	}
 	return b.String() + `{}]}`
 }
@@ -42,14 +42,15 @@ func BenchmarkPayloadFilter(b *testing.B) {
 			target := targetOf(b, clinicHost+"/")
 			s.addEndpoint(fanout.Endpoint{Target: target})
 			var wg sync.WaitGroup
-			for range senders {
+			for i := range senders {
+				random := rand.New(rand.NewPCG(1, uint64(i)))
 				wg.Go(func() {
 					for range stored / senders {
 						var err error
 						if c.isMessage {
-							_, _, err = s.tryCreate(orderOfSize(c.bytes), "", nil)
+							_, _, err = s.tryCreate(orderOfSize(random, c.bytes), "", nil)
 						} else {
-							_, err = s.e.Send(b.Context(), s.a, sendTo(target, orderOfSize(c.bytes)))
+							_, err = s.e.Send(b.Context(), s.a, sendTo(target, orderOfSize(random, c.bytes)))
 						}
 						if err != nil {
 							b.Error(err)

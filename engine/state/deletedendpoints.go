@@ -44,8 +44,10 @@ func (s *State) ShowAsCanceled(a account.ID, endpoint fanout.ID, at time.Time) {
 	}
 	lanes := make(deletionTimes, len(old)+1)
 	maps.Copy(lanes, old)
-	if lanes[l] = at; at.IsZero() {
+	if at.IsZero() {
 		delete(lanes, l)
+	} else {
+		lanes[l] = at
 	}
 	s.deleted.lanes.Store(&lanes)
 }
@@ -64,8 +66,9 @@ func (s *State) StoredAt(l Lane) int64 {
 }
 
 // ShownPending is PendingOf, or Pending for account.All, without the deliveries that are shown as canceled.
-func (s *State) ShownPending(a account.ID) (n int64) {
-	if n = s.Pending(); a != account.All {
+func (s *State) ShownPending(a account.ID) int64 {
+	n := s.Pending()
+	if a != account.All {
 		n = s.PendingOf(a)
 	}
 	for l := range s.deleted.load() {

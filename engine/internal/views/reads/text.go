@@ -32,7 +32,8 @@ func NewTextFinder(text string) TextFinder {
 
 // IsIn reports whether a payload has the text. The payload need not be JSON.
 func (f *TextFinder) IsIn(payload []byte) bool {
-	if f.load(payload); f.has(f.text) {
+	f.load(payload)
+	if f.has(f.text) {
 		return true
 	}
 	start := bytes.TrimLeft(payload, jsonSpace)

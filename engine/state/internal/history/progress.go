@@ -133,10 +133,13 @@ func (v *view) progress(m *Message, endpoint fanout.ID, inMemory []Waiting) (Pro
 	} else {
 		return Progress{}, false
 	}
-	if !v.reader.IsEnded(v.account, endpoint) {
+	switch {
+	case !v.reader.IsEnded(v.account, endpoint):
 		p.Next = dueTime(m, due)
-	} else if p.Status, p.Delivery = fanout.Fail, (delivery.ID{}); outcome == fanout.Success {
-		p.Status = outcome
+	case outcome == fanout.Success:
+		p.Status, p.Delivery = outcome, delivery.ID{}
+	default:
+		p.Status, p.Delivery = fanout.Fail, delivery.ID{}
 	}
 	return p, true
 }
