@@ -53,6 +53,7 @@ type messageWriter struct {
 	applier *applier
 
 	attempted     fanout.ID // the endpoint of the last attempt that was added to the history
+	attemptedApp  fanout.ID // that endpoint's application
 	attemptedTest bool      // that attempt is of a test event
 
 	// Scratch values.
@@ -266,7 +267,7 @@ func (mw *messageWriter) noteAttempt(b *writeBatch, c *command.Attempt, w *deliv
 	case c.URL == "":
 		return mw.applier.history.End(b.Batch, d)
 	}
-	mw.attempted, mw.attemptedTest = d.Endpoint, mw.record.Message.Test
+	mw.attempted, mw.attemptedApp, mw.attemptedTest = d.Endpoint, d.App, mw.record.Message.Test
 	r := wire.NewReader(c.Record)
 	attempt := delivery.ReadAttempt(&r) // validated with the command
 	if from == fromCanceled && attempt.IsUnsent() {

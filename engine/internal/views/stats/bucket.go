@@ -10,7 +10,7 @@ import (
 	"github.com/harepost/harepost/engine/internal/stored/wire"
 )
 
-// A bucket holds the counts of one hour, or in a minuteLog of one minute.
+// A bucket holds the counts of one hour, or in a minuteLog or a receiver of one minute.
 type bucket struct {
 	slot int64 // its hour or minute since 1970
 

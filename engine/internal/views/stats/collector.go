@@ -28,19 +28,25 @@ type Collector struct {
 	dir  string
 
 	// The applier takes mu once for each commit. Other goroutines hold it for one series at a time.
-	mu       sync.Mutex
-	series   map[account.ID]*series
-	lanes    map[account.ID]*laneResults
-	since    time.Time // see Report.CountedSince
-	started  time.Time // of this process, which has no earlier minutes
-	caughtUp bool      // every further entry is new
-	dirty    bool      // changed since the last save
+	mu        sync.Mutex
+	series    map[account.ID]*series
+	lanes     map[account.ID]*laneResults
+	receivers *receiverTable
+	deletedAt int64           // Unix milliseconds: when the last deletion of an endpoint or an application was applied
+	record    delivery.Record // scratch
+	since     time.Time       // see Report.CountedSince
+	started   time.Time       // of this process, which has no earlier minutes
+	caughtUp  bool            // every further entry is new
+	dirty     bool            // changed since the last save
 }
 
 // New returns an empty Collector that keeps its file in dir.
 func New(c *core.Core, fs vfs.FS, dir string) *Collector {
 	now := c.Timestamp()
-	return &Collector{core: c, fs: fs, dir: dir, series: make(map[account.ID]*series), lanes: make(map[account.ID]*laneResults), since: now, started: now}
+	return &Collector{
+		core: c, fs: fs, dir: dir, since: now, started: now,
+		series: make(map[account.ID]*series), lanes: make(map[account.ID]*laneResults), receivers: newReceiverTable(now, c.TrustedNow),
+	}
 }
 
 // locked calls fn under mu. The server survives a panic of the statistics, so nothing may unlock
@@ -60,10 +66,17 @@ func (c *Collector) Count(entries []state.Entry) {
 	last, own := Server, server
 	for i := range entries {
 		e := &entries[i]
+		if e.Records != nil {
+			c.dropDeleted(e)
+		}
+		if e.Changed != 0 && len(c.receivers.byKey) > 0 { // if the account was deleted, the next save drops its receivers
+			c.dirty = true
+		}
 		ev, ok := eventOf(e)
 		if !ok {
 			continue
 		}
+		c.countReceivers(e, &ev)
 		if ev.Endpoint.IsZero() {
 			c.countResult(e)
 		}
@@ -73,7 +86,8 @@ func (c *Collector) Count(entries []state.Entry) {
 		for _, s := range [...]*series{server, own} {
 			if c.caughtUp || e.Index > s.loadedIndex {
 				s.index, c.dirty = e.Index, true
-				ev.addTo(s.at(hourOf(ev.At), c.core.TrustedNow), s.minute(minuteOf(ev.At)))
+				ev.addTo(s.at(hourOf(ev.At), c.core.TrustedNow))
+				ev.addTo(s.minute(minuteOf(ev.At)))
 				if !ev.app.IsZero() || !ev.Endpoint.IsZero() {
 					c.countCustomers(s, &ev, s == own)
 				}
@@ -106,26 +120,20 @@ func eventOf(e *state.Entry) (ev event, ok bool) {
 	return ev, true
 }
 
-func (ev *event) addTo(hour, minute *bucket) {
-	hour.accepted += ev.accepted
-	minute.accepted += ev.accepted
+func (ev *event) addTo(b *bucket) {
+	b.accepted += ev.accepted
 	switch {
 	case ev.Succeeded && ev.Repeated:
 	case ev.Succeeded:
-		hour.delivered++
-		minute.delivered++
+		b.delivered++
 	case ev.Status.Dead() && !ev.Repeated:
-		hour.failed++
-		minute.failed++
+		b.failed++
 	}
 	if !ev.Succeeded && !ev.Unsent && (ev.Status.Dead() || ev.Status == delivery.Retrying || ev.Status == delivery.Delivered) {
-		hour.failedAttempts++
-		minute.failedAttempts++
+		b.failedAttempts++
 	}
 	if ev.Latency > 0 {
-		class := classOf(ev.Latency)
-		hour.latencies[class]++
-		minute.latencies[class]++
+		b.latencies[classOf(ev.Latency)]++
 	}
 }
 
@@ -152,6 +160,7 @@ func (c *Collector) MarkGap() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.since, c.dirty = c.core.Timestamp(), true
+	c.receivers = newReceiverTable(c.since, c.core.TrustedNow) // a receiver shows nothing from before a gap
 }
 
 // Task returns the task that samples and saves the statistics.

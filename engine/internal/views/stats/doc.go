@@ -1,4 +1,4 @@
-// Package stats counts the deliveries of the last week, for each account and for the server.
+// Package stats counts the deliveries of the last week, for the server, each account and each receiver.
 //
 // Every node counts the log entries that it applies, using the timestamps in the entries. So a new
 // leader has the same counts as the old leader, and nothing is added to the log or the state. Older
@@ -16,6 +16,16 @@
 //
 // A series that has messages also ranks its applications by their number of messages, and its
 // endpoints by their failed attempts. A ranking has a bounded number of counters for each hour.
+//
+// # Receivers
+//
+// A receiver is a destination, an endpoint or an application. An endpoint and its destination are one
+// receiver. Receivers have the buckets of a series in a form that is cheaper for rare events, and
+// their minutes are saved too. Together they use at most 32 MiB, beyond which the least recently used
+// are dropped. A receiver's period has no bucket from before the time since which it is complete.
+//
+// The deletion of an endpoint or an application drops its receiver, and the next save removes it from
+// the disk. That save also drops the receivers of deleted accounts.
 //
 // # Failing receivers
 //

@@ -15,6 +15,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/internal/stored/codec"
 	"github.com/harepost/harepost/engine/internal/stored/wire"
 	"github.com/harepost/harepost/internal/osfile"
@@ -30,6 +31,14 @@ const (
 	fileName    = "hours"
 	fileVersion = 2
 )
+
+// receiversMark is the account of an empty series which states that the receivers were counted too.
+// Release 0.10.0 drops that series as idle. So after a downgrade and another upgrade, the old file of
+// the receivers is ignored, and does not pass the time in between off as one without traffic.
+const receiversMark = command.ServerAccount
+
+// syncBytes is how much of a file is written out at a time, so that its sync does not delay the log's.
+const syncBytes = 512 << 10
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
@@ -54,12 +63,41 @@ func seriesFields(c *codec.Coder, s *savedSeries) {
 
 // Load reads the saved statistics, and logs a failure. Call it before any other method.
 func (c *Collector) Load() {
-	for name, decode := range map[string]func([]byte) error{fileName: c.decode, lanesFileName: c.decodeLanes} {
-		path := c.fs.PathJoin(c.dir, name)
-		if err := c.readFile(path, decode); err != nil && !oserror.IsNotExist(err) {
-			c.core.Logger.Warn("the saved statistics cannot be read and start empty; deliveries are not affected", "file", path, "error", err)
-		}
+	c.load(fileName, c.decode)
+	c.load(lanesFileName, c.decodeLanes)
+	if c.series[receiversMark] != nil {
+		delete(c.series, receiversMark)
+		c.load(receiversFileName, c.decodeReceivers)
+	} else if len(c.series) > 0 {
+		c.dirty = true // saves when the counting of receivers began
 	}
+}
+
+func (c *Collector) load(name string, decode func([]byte) error) {
+	path := c.fs.PathJoin(c.dir, name)
+	if err := c.readFile(path, decode); err != nil && !oserror.IsNotExist(err) {
+		c.core.Logger.Warn("the saved statistics cannot be read and start empty; deliveries are not affected", "file", path, "error", err)
+	}
+}
+
+// A checksumWriter writes a file's content in parts, and then its checksum.
+type checksumWriter struct {
+	w   *bufio.Writer
+	sum uint32
+}
+
+func newChecksumWriter(to io.Writer) *checksumWriter {
+	return &checksumWriter{w: bufio.NewWriterSize(to, 64<<10)}
+}
+
+func (w *checksumWriter) write(b []byte) {
+	w.sum = crc32.Update(w.sum, castagnoli, b)
+	_, _ = w.w.Write(b) // Flush returns the error
+}
+
+func (w *checksumWriter) finish() error {
+	w.write(binary.BigEndian.AppendUint32(nil, w.sum))
+	return w.w.Flush()
 }
 
 func appendChecksum(b []byte) []byte {
@@ -116,7 +154,7 @@ func (c *Collector) Save() error {
 	c.locked(func() { dirty, hasLanes, c.dirty = c.dirty, len(c.lanes) > 0, false })
 	var err error
 	if dirty {
-		err = c.writeFile(fileName, c.encode)
+		err = errors.Join(c.writeFile(receiversFileName, c.encodeReceivers), c.writeFile(fileName, c.encode))
 	}
 	if dirty || hasLanes { // lanes expire without a change
 		err = errors.Join(err, c.writeFile(lanesFileName, c.encodeLanes))
@@ -140,6 +178,7 @@ func (c *Collector) writeFile(name string, encode func(io.Writer) error) error {
 	if err != nil {
 		return err
 	}
+	f = vfs.NewSyncingFile(f, vfs.SyncingFileOptions{BytesPerSync: syncBytes})
 	if err := errors.Join(encode(f), f.Sync(), f.Close()); err != nil {
 		return errors.Join(err, c.fs.Remove(temporary))
 	}
@@ -151,11 +190,7 @@ func (c *Collector) writeFile(name string, encode func(io.Writer) error) error {
 
 // encode writes the file's content. It drops the series that have been idle for a week.
 func (c *Collector) encode(to io.Writer) error {
-	w, sum := bufio.NewWriterSize(to, 64<<10), uint32(0)
-	write := func(b []byte) {
-		sum = crc32.Update(sum, castagnoli, b)
-		_, _ = w.Write(b) // Flush returns the error
-	}
+	w := newChecksumWriter(to)
 	now, trustedNow := c.core.Now(), c.core.TrustedNow()
 	var b []byte
 	var accounts []account.ID
@@ -163,17 +198,17 @@ func (c *Collector) encode(to io.Writer) error {
 		b = binary.AppendVarint([]byte{fileVersion}, c.since.UnixMilli())
 		accounts = slices.Collect(maps.Keys(c.series))
 	})
-	write(b)
+	w.write(b)
 	// The applier runs between two series. That is consistent, because each has its own index.
 	var saved savedSeries
 	for _, a := range accounts {
 		if c.copyUnlessIdle(&saved, a, now, trustedNow) {
 			b = codec.Append(b[:0], &saved, seriesFields)
-			write(b)
+			w.write(b)
 		}
 	}
-	write(binary.BigEndian.AppendUint32(b[:0], sum))
-	return w.Flush()
+	w.write(codec.Append(b[:0], &savedSeries{account: receiversMark}, seriesFields))
+	return w.finish()
 }
 
 // copyUnlessIdle copies an account's series to saved, whose buffer it reuses. It drops an idle series instead.

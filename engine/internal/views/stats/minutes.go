@@ -33,10 +33,16 @@ func (s *series) minute(minute int64) *bucket {
 		s.minutes = &minuteLog{current: bucket{slot: minute}}
 	}
 	m := s.minutes
-	if late := m.current.slot - minute; late < 0 || late > maxLateMinutes {
+	if !m.current.takesMinute(minute) {
 		m.begin(minute)
 	}
 	return &m.current
+}
+
+// takesMinute reports whether an event of a minute counts in b, which is the current minute's bucket.
+func (b *bucket) takesMinute(minute int64) bool {
+	late := b.slot - minute
+	return late >= 0 && late <= maxLateMinutes
 }
 
 func (m *minuteLog) begin(minute int64) {

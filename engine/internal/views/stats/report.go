@@ -1,6 +1,7 @@
 package stats
 
 import (
+	"iter"
 	"time"
 
 	"github.com/harepost/harepost/engine/account"
@@ -52,7 +53,7 @@ type Period struct {
 
 // Period returns the statistics of an account, or of Server. length is an hour, a day or a week.
 func (c *Collector) Period(a account.ID, length time.Duration) Period {
-	p := Period{Pending: c.pending(a), BucketLength: BucketLength}
+	p := Period{Pending: c.pending(a)}
 	if p.Pending > 0 { // a peak that was shown must not fall later
 		c.notePending(a, p.Pending, c.core.Now().UnixMilli())
 	}
@@ -68,22 +69,35 @@ func (c *Collector) Period(a account.ID, length time.Duration) Period {
 	})
 
 	stored, unit := eachBucket(s.others, s.current), time.Hour
-	switch length {
-	case time.Hour:
-		stored, unit, p.BucketLength = eachBucket(minutes.earlier, minutes.current), time.Minute, time.Minute
+	if length == time.Hour {
+		stored, unit = eachBucket(minutes.earlier, minutes.current), time.Minute
 		if c.started.After(p.CountedSince) {
 			p.CountedSince = c.started
 		}
+	}
+	p.fill(stored, unit, length, c.core.Now(), time.Time{})
+	return p
+}
+
+// fill sets the buckets and totals of the period that ends now, from stored buckets whose slots count
+// in unit. It leaves out the buckets that have ended by from.
+func (p *Period) fill(stored iter.Seq[bucket], unit, length time.Duration, now, from time.Time) {
+	switch length {
+	case time.Hour:
+		p.BucketLength = time.Minute
 	case weekHours * time.Hour:
 		p.BucketLength = blockHours * time.Hour
+	default:
+		p.BucketLength = BucketLength
 	}
-	merged := make([]bucket, length/p.BucketLength)
-	last := len(merged) - 1
-	first := c.core.Now().UnixMilli()/p.BucketLength.Milliseconds() - int64(last)
-	merged[last].pending = p.Pending
+	bucketMillis := p.BucketLength.Milliseconds()
+	last := now.UnixMilli() / bucketMillis
+	first := max(last+1-int64(length/p.BucketLength), min(from.UnixMilli()/bucketMillis, last))
+	merged := make([]bucket, last+1-first)
+	merged[last-first].pending = p.Pending
 	for b := range stored {
-		if i := b.slot/int64(p.BucketLength/unit) - first; i >= 0 && i <= int64(last) {
-			merged[i].merge(&b)
+		if i := b.slot / int64(p.BucketLength/unit); i >= first && i <= last {
+			merged[i-first].merge(&b)
 		}
 	}
 
@@ -91,7 +105,7 @@ func (c *Collector) Period(a account.ID, length time.Duration) Period {
 	var latencies histogram[uint64]
 	for i := range merged {
 		b, h := &merged[i], &p.Buckets[i]
-		h.Start, h.Pending = time.UnixMilli((first+int64(i))*p.BucketLength.Milliseconds()).UTC(), b.pending
+		h.Start, h.Pending = time.UnixMilli((first+int64(i))*bucketMillis).UTC(), b.pending
 		h.add(b)
 		h.P50, h.P99 = b.latencies.quantile(0.5), b.latencies.quantile(0.99)
 		p.Totals.add(b)
@@ -100,7 +114,6 @@ func (c *Collector) Period(a account.ID, length time.Duration) Period {
 		}
 	}
 	p.Totals.P50, p.Totals.P99 = latencies.quantile(0.5), latencies.quantile(0.99)
-	return p
 }
 
 func (c *Counts) add(b *bucket) {

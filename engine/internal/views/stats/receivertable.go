@@ -1,0 +1,101 @@
+package stats
+
+import "time"
+
+const (
+	// maxReceiversBytes bounds the memory of all receivers.
+	maxReceiversBytes = 32 << 20
+
+	receiverBytes = 384 // the size of a receiver
+	mapSlotBytes  = 96  // a receiver's share of the map; 86 were measured after many drops
+)
+
+// A receiverTable holds receivers in bounded memory, and drops the least recently used beyond that.
+type receiverTable struct {
+	byKey map[ReceiverKey]*receiver
+	ring  receiver  // ring.older is the most recently used receiver, and ring.newer the least
+	spare *receiver // the last one dropped, so that a full table does not allocate
+
+	usedBytes, maxBytes int
+	mapSlots            int // the highest len(byKey), because a map does not shrink
+
+	// since is the time from which a receiver that is not in the table has had no event, in Unix
+	// milliseconds. Dropping a receiver for space moves it past that receiver's last event.
+	since int64
+
+	trustedNow func() time.Time
+}
+
+func newReceiverTable(since time.Time, trustedNow func() time.Time) *receiverTable {
+	t := &receiverTable{byKey: make(map[ReceiverKey]*receiver), maxBytes: maxReceiversBytes, since: since.UnixMilli(), trustedNow: trustedNow}
+	t.ring.newer, t.ring.older = &t.ring, &t.ring
+	return t
+}
+
+// add adds an empty receiver as the most recently used. Its key must not be in the table.
+func (t *receiverTable) add(key ReceiverKey) *receiver {
+	r := t.spare
+	if r == nil {
+		r = new(receiver)
+	}
+	t.spare, r.key, r.since = nil, key, t.since
+	t.insert(r)
+	return r
+}
+
+// insert is add for a receiver that has counts, but no earlier buckets.
+func (t *receiverTable) insert(r *receiver) {
+	t.byKey[r.key] = r
+	t.mapSlots = max(t.mapSlots, len(t.byKey))
+	t.usedBytes += receiverBytes
+	t.link(r)
+	t.trim()
+}
+
+// bucketAt returns the bucket in which to count an event. The order of use is exact to the minute,
+// which spares a busy receiver the writes to its neighbours.
+func (t *receiverTable) bucketAt(r *receiver, unixMilli int64) *bucket {
+	r.lastAt = max(r.lastAt, unixMilli)
+	minute := minuteOf(unixMilli)
+	switch {
+	case r.current.slot == 0:
+		r.current.slot = minute
+	case !r.current.takesMinute(minute):
+		r.unlink()
+		t.link(r)
+		t.setEarlier(r, r.current.append(r.earlier))
+		r.current = bucket{slot: minute}
+	}
+	return &r.current
+}
+
+func (t *receiverTable) setEarlier(r *receiver, encoded []byte) {
+	t.usedBytes += cap(encoded) - cap(r.earlier)
+	r.earlier = encoded
+	t.trim()
+}
+
+// trim drops the least recently used receivers until the rest fits. It keeps the most recently used.
+func (t *receiverTable) trim() {
+	for t.usedBytes+t.mapSlots*mapSlotBytes > t.maxBytes && len(t.byKey) > 1 {
+		oldest := t.ring.newer
+		if oldest.lastAt >= t.since { // an event from a wrong clock must not move since into the future
+			t.since = max(t.since, min(oldest.lastAt+1, t.trustedNow().UnixMilli()))
+		}
+		t.remove(oldest)
+	}
+}
+
+func (t *receiverTable) remove(r *receiver) {
+	delete(t.byKey, r.key)
+	r.unlink()
+	t.usedBytes -= receiverBytes + cap(r.earlier)
+	*r, t.spare = receiver{}, r
+}
+
+func (t *receiverTable) link(r *receiver) {
+	r.newer, r.older = &t.ring, t.ring.older
+	r.newer.older, r.older.newer = r, r
+}
+
+func (r *receiver) unlink() { r.newer.older, r.older.newer = r.older, r.newer }
