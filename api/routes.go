@@ -15,8 +15,9 @@ func (s *Server) routes(own *native.Handlers, fanOut *svix.API) []web.Route {
 		{Method: "GET", Path: "/v1/stats", Access: native.Overview, Scope: web.Read, Handle: getStats, Doc: web.Doc{
 			ID: "getStats", Tag: "Deliveries", Summary: "Get the statistics of the last hour, day or week",
 			Description: "Returns counts for the account, by default of the last 24 hours. With the admin token and no account_id, it covers the whole server and adds the disk and " +
-				"the cluster. The counts of a day or a week survive a restart; a crash can lose their last minute.",
-			Params: []string{"StatsPeriod"}, Out: web.Out(200, "Stats", "The statistics"),
+				"the cluster. With one of destination, endpoint and app, it covers only that receiver. The counts of a day or a week survive a restart; a crash can lose their last minute.",
+			Params: []string{"StatsPeriod", "StatsDestination", "StatsEndpoint", "StatsApp"}, Out: web.Out(200, "Stats", "The statistics"),
+			Responses: []string{"NotFound"},
 		}},
 		{Method: "POST", Path: "/v1/svix/token", Access: admin, Scope: web.Full, Handle: fanOut.CreateOrgToken, Doc: web.Doc{
 			ID: "createSvixToken", Tag: "Accounts", Summary: "Create an organization's token for /api/v1",

@@ -45,6 +45,9 @@ type Destination struct {
 
 	AccountID   string `json:"account_id,omitempty"` // only for the operator
 	AccountName string `json:"account_name,omitempty"`
+
+	// Week is the last seven days. Lists and single URLs do not have it.
+	Week *Stats `json:"week,omitempty"`
 }
 
 // A Quota allows Limit attempts in each period, all of them immediately. A period begins with the

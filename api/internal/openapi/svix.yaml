@@ -34,6 +34,7 @@ tags:
 x-packages:
   condition: internal/condition
   conditionview: api/internal/conditionview
+  statsview: api/internal/statsview
   endpoints: api/internal/svix/endpoints
   inboxes: api/internal/svix/inboxes
   messages: api/internal/svix/messages
@@ -164,6 +165,7 @@ components:
       description: Whether to include each endpoint's health. A page then has 50 endpoints at most.
       schema: {type: boolean, default: false}
       example: true
+    StatsPeriod: {name: period, in: query, description: 'Adds traffic, which since and until do not affect. hour has up to 60 buckets of a minute, day 24 of an hour, and week 28 of six hours.', schema: {type: string, enum: [hour, day, week]}, example: week}
     Since:
       name: since
       in: query
@@ -793,6 +795,18 @@ components:
       description: How an endpoint has responded lately, and its backlog
       examples: [{state: failing, failingSince: '2026-01-31T12:00:00Z', lastSuccessAt: '2026-01-31T11:58:00Z', cause: {error: tls_failure, responseStatusCode: 0, text: the target does not speak TLS, at: '2026-01-31T12:05:00Z', attemptId: atmpt_371bcYp4X4mq1XUsH5MbXDGinue, msgId: msg_371bcYp4X4mq1XUsH5MbXDGinue}, waiting: 60, filtered: 0, nextAttemptAt: '2026-01-31T12:05:12Z', waitingFor: breaker, disabledReason: null, lastDay: [{start: '2026-01-31T12:00:00Z', success: 0, fail: 14}]}]
     EndpointStats: {x-go: messages.statsJSON, description: An endpoint's attempts and waiting messages in a period, examples: [{success: 12, pending: 0, sending: 1, fail: 3, canceled: 0}]}
+    StatsTotals:
+      x-go: statsview.countsJSON
+      description: The traffic of all buckets together.
+      examples: [{accepted: 1200, delivered: 1185, failed: 12, failed_attempts: 70, p50_ms: 81.92, p99_ms: 458.752}]
+    StatsBucket:
+      x-go: statsview.bucketJSON
+      description: The traffic of one minute, one hour or six hours.
+      examples: [{start: '2026-06-10T14:00:00Z', pending: 15, accepted: 1200, delivered: 1185, failed: 12, failed_attempts: 70, p50_ms: 81.92, p99_ms: 458.752}]
+    Traffic:
+      x-go: statsview.Traffic
+      description: The traffic of a destination or an endpoint in the last hour, day or week.
+      examples: [{counted_since: '2026-06-10T12:20:00Z', totals: {accepted: 40, delivered: 39, failed: 1, failed_attempts: 5, p50_ms: 81.92, p99_ms: 458.752}, bucket_seconds: 21600, buckets: [{start: '2026-06-10T12:00:00Z', accepted: 40, delivered: 39, failed: 1, failed_attempts: 5, p50_ms: 81.92, p99_ms: 458.752}]}]
     EventTypeContent:
       type: object
       description: An event type's schemas, feature flags and group

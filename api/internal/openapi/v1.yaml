@@ -42,6 +42,7 @@ x-packages:
   backups: engine/backups
   condition: internal/condition
   conditionview: api/internal/conditionview
+  statsview: api/internal/statsview
   credentialview: api/internal/credentialview
   native: api/internal/native
   problem: api/internal/problem
@@ -317,6 +318,9 @@ components:
       schema: {type: string, maxLength: 255}
       example: nightly-report
     StatsPeriod: {name: period, in: query, description: 'hour has 60 buckets of a minute, day 24 of an hour, and week 28 of six hours.', schema: {type: string, enum: [hour, day, week], default: day}, example: week}
+    StatsDestination: {name: destination, in: query, description: 'Only this destination: scheme://host:port, flow: followed by a flow key, or a host that has one destination', schema: {type: string, maxLength: 2400}, example: 'https://erp.acme.example:443'}
+    StatsEndpoint: {name: endpoint, in: query, description: Only the endpoint with this id, schema: {type: string, pattern: $EndpointID}, example: ep_371bd409BBnY7ILwr4csxLstxKj}
+    StatsApp: {name: app, in: query, description: Only the application or inbox with this id or uid, schema: {type: string, maxLength: 256}, example: acme}
     IncludePayload: {name: include, in: query, description: Set to payload to include the headers and body., schema: {type: string, enum: [payload]}, example: payload}
     PurgeAll: {name: all, in: query, description: 'Set to true, instead of a filter, to remove all dead letters.', schema: {type: boolean}, example: true}
     PurgeDryRun: {name: dry_run, in: query, description: Count the matches without removing them., schema: {type: boolean, default: false}, example: true}
@@ -818,13 +822,17 @@ components:
       description: An application with the number of its messages.
       examples: [{account: {id: acc_04t9qm2x7c3e0, name: platform}, application: {id: app_371bcYp4X4mq1XUsH5MbXDGinue, uid: acme, name: Acme}, messages: 1200}]
     StatsTotals:
-      x-go: native.countsJSON
+      x-go: statsview.countsJSON
       description: The traffic of all buckets together.
       examples: [{accepted: 1200, delivered: 1185, failed: 12, failed_attempts: 70, p50_ms: 81.92, p99_ms: 458.752}]
     StatsBucket:
-      x-go: native.bucketJSON
+      x-go: statsview.bucketJSON
       description: The traffic of one minute, one hour or six hours.
       examples: [{start: '2026-06-10T14:00:00Z', pending: 15, accepted: 1200, delivered: 1185, failed: 12, failed_attempts: 70, p50_ms: 81.92, p99_ms: 458.752}]
+    Traffic:
+      x-go: statsview.Traffic
+      description: The traffic of a destination or an endpoint in the last hour, day or week.
+      examples: [{counted_since: '2026-06-10T12:20:00Z', totals: {accepted: 40, delivered: 39, failed: 1, failed_attempts: 5, p50_ms: 81.92, p99_ms: 458.752}, bucket_seconds: 21600, buckets: [{start: '2026-06-10T12:00:00Z', accepted: 40, delivered: 39, failed: 1, failed_attempts: 5, p50_ms: 81.92, p99_ms: 458.752}]}]
     Disk:
       x-go: native.diskJSON
       description: The storage of a node.

@@ -54,7 +54,7 @@ func Routes() []rest.Route {
 		{Method: "GET", Path: endpoint + "/stats", Access: rest.ViewBase, Scope: web.Read, Handler: getStats, Doc: web.Doc{
 			ID: "getEndpointStats", Tag: "Endpoints", Summary: "Count an endpoint's attempts",
 			Description: "A period that is too long or ends in the future gets 400 with invalid_range.",
-			Params:      []string{"Since", "Until"}, Out: web.Out(200, "EndpointStats", "The counts"),
+			Params:      []string{"Since", "Until", "StatsPeriod"}, Out: web.Out(200, "EndpointStats", "The counts"),
 		}},
 		{Method: "GET", Path: message + "/attempt/{attempt}", Access: rest.ViewBase, Scope: web.Read, Handler: getAttempt, Doc: web.Doc{
 			ID: "getAttempt", Tag: "Attempts", Summary: "Get an attempt",

@@ -7,8 +7,10 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"github.com/harepost/harepost/api/internal/jsonenc"
+	"github.com/harepost/harepost/api/internal/statsview"
 	"github.com/harepost/harepost/api/internal/svix/endpoints"
 	"github.com/harepost/harepost/api/internal/svix/rest"
+	"github.com/harepost/harepost/engine"
 )
 
 const (
@@ -25,11 +27,17 @@ type statsJSON struct {
 	Sending  int64 `json:"sending" schema:"$ref: Count"`  // Messages that wait for a retry or a resend
 	Fail     int64 `json:"fail" schema:"$ref: Count"`     // Failed attempts, without the messages that have ended unsent
 	Canceled int64 `json:"canceled" schema:"$ref: Count"` // Attempts that the endpoint's script has canceled
+
+	Traffic *statsview.Traffic `json:"traffic,omitzero"` // Only with the parameter period
 }
 
 func getStats(c *rest.Call) error {
 	until := cmp.Or(c.QueryTime("until"), afterNow(c))
 	since := cmp.Or(c.QueryTime("since"), until.Add(-defaultStatsRange))
+	length, hasPeriod := statsview.Periods[c.Query("period")]
+	if !hasPeriod && c.Query("period") != "" {
+		c.MalformedQuery("period", "must be "+statsview.PeriodNames)
+	}
 	switch err := c.Err(); {
 	case err != nil:
 		return err
@@ -46,5 +54,9 @@ func getStats(c *rest.Call) error {
 	if err != nil {
 		return err
 	}
-	return jsonenc.Respond(c.HTTP, fasthttp.StatusOK, statsJSON{stats.Success, stats.Pending, stats.Sending, stats.Fail, stats.Canceled})
+	v := statsJSON{Success: stats.Success, Pending: stats.Pending, Sending: stats.Sending, Fail: stats.Fail, Canceled: stats.Canceled}
+	if hasPeriod {
+		v.Traffic = statsview.OfReceiver(c.Engine, engine.StatsOfEndpoint(c.Account, e.ID), length)
+	}
+	return jsonenc.Respond(c.HTTP, fasthttp.StatusOK, v)
 }

@@ -22,7 +22,7 @@ import (
 // DestinationsCmd implements "harepost destinations".
 type DestinationsCmd struct {
 	List   destinationsListCmd   `cmd:"" help:"List destinations and flows, largest backlog first."`
-	Get    destinationsGetCmd    `cmd:"" help:"Show a destination's state, limits and recent results."`
+	Get    destinationsGetCmd    `cmd:"" help:"Show a destination's state, limits, recent results and last seven days."`
 	Pause  destinationsPauseCmd  `cmd:"" help:"Pause deliveries to a destination. Sends are still accepted."`
 	Resume destinationsResumeCmd `cmd:"" help:"Resume deliveries to a destination, ramping up gradually."`
 	Set    destinationsSetCmd    `cmd:"" help:"Set a destination's rate, quota and concurrency limits."`
@@ -108,7 +108,7 @@ func destinationRow(p terminal.Painter, d client.Destination) []terminal.Cell {
 	state := stateText(&d)
 	return []terminal.Cell{
 		terminal.Plain(terminal.CountText(d.Pending)), terminal.Plain(ageText(&d)), terminal.Plain(inFlightText(&d)), terminal.Painted(state, stateColour(p, state)),
-		terminal.Plain(ratioText(d.SuccessRatio)), terminal.Plain(millisText(d.P50MS)), terminal.Plain(millisText(d.P99MS)),
+		terminal.Plain(ratioText(d.SuccessRatio)), terminal.Plain(view.MillisText(d.P50MS)), terminal.Plain(view.MillisText(d.P99MS)),
 		terminal.Plain(d.AccountName), terminal.Plain(nameText(&d)),
 	}
 }
@@ -193,13 +193,6 @@ func ratioText(ratio *float64) string {
 	return numberText(math.Round(10_000**ratio)/100) + " %"
 }
 
-func millisText(ms *float64) string {
-	if ms == nil {
-		return "-"
-	}
-	return terminal.ShortDuration(time.Duration(*ms * float64(time.Millisecond)))
-}
-
 func numberText(n float64) string { return strconv.FormatFloat(n, 'f', -1, 64) }
 
 // destinationFlags holds the flags of commands that act on one destination.
@@ -279,7 +272,7 @@ func printDestination(w io.Writer, d *client.Destination, now time.Time) {
 		line("success", ratioText(d.SuccessRatio)+" in the last minute")
 	}
 	if d.P50MS != nil {
-		line("latency", fmt.Sprintf("p50 %s, p99 %s", millisText(d.P50MS), millisText(d.P99MS)))
+		line("latency", fmt.Sprintf("p50 %s, p99 %s", view.MillisText(d.P50MS), view.MillisText(d.P99MS)))
 	}
 	if d.FailingSince != nil {
 		line("failing", "since "+terminal.MomentText(d.FailingSince, now))
@@ -293,6 +286,13 @@ func printDestination(w io.Writer, d *client.Destination, now time.Time) {
 			text += " (" + terminal.Printable(e.Detail) + ")"
 		}
 		line("last error", text+", "+terminal.MomentText(&e.At, now))
+	}
+	if d.Week != nil {
+		name := "last 7 days"
+		for _, text := range view.WeekLines(d.Week, now) {
+			line(name, text)
+			name = ""
+		}
 	}
 	if d.Behind != nil {
 		fmt.Fprintln(w)
@@ -313,7 +313,7 @@ func printBehind(w io.Writer, b *client.DestinationBehind) {
 	if b.LimitSource == "parallelism" {
 		limit = "its parallelism of"
 	}
-	fmt.Fprintf(w, "  It falls behind: %s %d allows %s attempts per second at %s each,\n", limit, b.Limit, numberText(b.AttemptsPerSecond), millisText(&b.LatencyMS))
+	fmt.Fprintf(w, "  It falls behind: %s %d allows %s attempts per second at %s each,\n", limit, b.Limit, numberText(b.AttemptsPerSecond), view.MillisText(&b.LatencyMS))
 	fmt.Fprintf(w, "  and %s deliveries per second arrive. If the receiver can handle more, run:\n", numberText(b.ArrivalsPerSecond))
 	fmt.Fprintf(w, "    %s\n", terminal.Printable(b.Command))
 	if b.NeedsMaxInFlight {

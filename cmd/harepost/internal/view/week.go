@@ -1,0 +1,34 @@
+package view
+
+import (
+	"fmt"
+	"math"
+	"time"
+
+	"github.com/harepost/harepost/client"
+	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+)
+
+// WeekLines describes the week of a destination or an endpoint. If only a part of the week was
+// counted, the first line says since when.
+func WeekLines(s *client.Stats, now time.Time) (lines []string) {
+	if len(s.Buckets) > 0 && !s.CountedSince.Before(s.Buckets[0].Start) {
+		lines = append(lines, "counted only since "+terminal.MomentText(&s.CountedSince, now))
+	}
+	t := &s.Totals
+	lines = append(lines, fmt.Sprintf("%s accepted, %s delivered, %s failed, %s", terminal.CountText(t.Accepted),
+		terminal.CountText(t.Delivered), terminal.CountText(t.Failed), terminal.Plural(t.FailedAttempts, "failed attempt", "failed attempts")))
+	if attempts := t.Delivered + t.FailedAttempts; attempts > 0 {
+		percent := math.Floor(1000*float64(t.Delivered)/float64(attempts)) / 10 // rounded down, so that 100 % means all
+		lines = append(lines, fmt.Sprintf("%g %% of the attempts succeeded; latency p50 %s, p99 %s", percent, MillisText(t.P50MS), MillisText(t.P99MS)))
+	}
+	return lines
+}
+
+// MillisText formats a number of milliseconds, or "-" for nil.
+func MillisText(ms *float64) string {
+	if ms == nil {
+		return "-"
+	}
+	return terminal.ShortDuration(time.Duration(*ms * float64(time.Millisecond)))
+}
