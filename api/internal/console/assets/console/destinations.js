@@ -9,6 +9,7 @@ import { live } from "../shared/live.js";
 import { navigate } from "../shared/router.js";
 import { table } from "../shared/table.js";
 import { time } from "../shared/time.js";
+import { trafficCard } from "../shared/traffic.js";
 import {
   badge, breakableURL, card, codeBlock, empty, facts, figures, notice, pageHeader,
 } from "../shared/widgets.js";
@@ -198,8 +199,20 @@ export async function destinationView({ query: { name }, signal }) {
       ? details(destination, conditions, refresh, order)
       : empty("This destination is idle", "It has no recent attempts, and no delivery is ready for one."),
   ];
-  return (await live({ signal, load: () => Promise.all([loadDestination(name), loadConditions(api)]), render })).element;
+  const [state, traffic] = await Promise.all([
+    live({ signal, load: () => Promise.all([loadDestination(name), loadConditions(api)]), render }),
+    trafficCard(signal, (period) => loadTraffic(name, period)),
+  ]);
+  return [state.element, traffic];
 }
+
+/**
+ * Returns nothing for a name without statistics: an unknown destination, a single URL, or a host with several destinations.
+ * @type {(destination: string, period: string) => Promise<import("../shared/traffic.js").Stats | undefined>}
+ */
+const loadTraffic = (destination, period) => api.get("/stats", { destination, period }).catch((error) => {
+  if (error.status !== 404 && error.status !== 400) throw error;
+});
 
 /** Explains why a destination falls behind, with the command that ends it. */
 function remedy(behind) {

@@ -3,9 +3,10 @@
 import { barChart } from "../shared/chart.js";
 import { isOfCopy, loadConditions, verdict } from "../shared/conditions.js";
 import { h, patch } from "../shared/dom.js";
-import { duration, number } from "../shared/format.js";
-import { table } from "../shared/table.js";
-import { time } from "../shared/time.js";
+import { number } from "../shared/format.js";
+import {
+  chartTable, countingNote, deliverySeries, latencyFigure, latencySeries, periods, total, units,
+} from "../shared/traffic.js";
 import { card, figures, pageHeader } from "../shared/widgets.js";
 import { overviewExtras } from "./conditions.js";
 import { liveList } from "./listing.js";
@@ -16,29 +17,16 @@ import { clusterCard, diskCard } from "./server.js";
 import { api, href, serverAPI, session } from "./session.js";
 import { loadSources, sourcesCard } from "./sources.js";
 
-// The server knows only the middle of the class that a latency is in.
-const estimate = (ms) => (ms ? `≈\u00a0${duration(Number(ms.toPrecision(2)))}` : duration(ms));
-
 const dayMs = 86_400_000;
 
-/** The periods, by the API's names. */
-const periods = new Map([["hour", "hour"], ["day", "24 hours"], ["week", "7 days"]]);
-
-/** The names of a bucket's length in seconds. */
-const units = { 60: "minute", 3600: "hour", 21_600: "6 hours" };
+/** @type {import("../shared/chart.js").Series[]} */
+const pendingSeries = [{ field: "pending", name: "Peak pending", tone: "warn", format: number }];
 
 /** @type {(unit: string) => Record<string, import("../shared/chart.js").Series[]>} */
 const charts = (unit) => ({
-  [`Deliveries per ${unit}`]: [
-    { field: "accepted", name: "Accepted", tone: "info", format: number },
-    { field: "delivered", name: "Delivered", tone: "good", format: number },
-    { field: "failed_attempts", name: "Failed attempts", tone: "bad", format: number }, // in an outage, few deliveries end
-  ],
-  "Pending deliveries": [{ field: "pending", name: "Peak pending", tone: "warn", format: number }],
-  "Approximate latency of attempts": [
-    { field: "p50_ms", name: "Median", tone: "info", format: duration },
-    { field: "p99_ms", name: "99th percentile", tone: "neutral", format: duration },
-  ],
+  [`Deliveries per ${unit}`]: deliverySeries,
+  "Pending deliveries": pendingSeries,
+  "Approximate latency of attempts": latencySeries,
 });
 
 /** @type {import("../shared/router.js").View} */
@@ -91,27 +79,19 @@ function render([conditions, stats, serverStats, endpoints, customers, sources],
   const unit = units[stats.bucket_seconds];
   const dayStart = unit === "hour" ? since : new Date(Date.now() - dayMs).toISOString();
   const [traffic, ...others] = Object.entries(charts(unit)).map(([title, series]) =>
-    card({ title }, barChart(title, stats.buckets, series)));
+    card({ title }, barChart(title, stats.buckets, series, stats.bucket_seconds * 1000)));
   return [
     totals(stats, since, failedHref),
     traffic,
-    new Date(stats.counted_since) > new Date(since) &&
-      h("small", {}, "Counting began on ", time(stats.counted_since), "."),
+    countingNote(stats),
     restore && restoreLine(restore),
     failingEndpointsCard(endpoints, conditions, dayStart),
     busiestCustomersCard(customers),
     h("div", { class: "columns", "data-key": "charts" }, others),
-    chartTable(stats.buckets, unit),
+    chartTable(stats, [...pendingSeries, ...latencySeries]),
     sourcesCard(sources),
     disk && [diskCard(disk, backups, conditions.kinds.some(isOfCopy), refresh), clusterCard(cluster)],
   ];
-}
-
-const compact = new Intl.NumberFormat("en", { notation: "compact", maximumSignificantDigits: 4 });
-
-// Millions do not fit in a figure's box, so their exact value appears on hover.
-function total(value) {
-  return value < 1e6 ? number(value) : h("span", { title: number(value) }, compact.format(value));
 }
 
 // Each list counts from the start of the first bucket, and by the same event as its figure.
@@ -124,25 +104,6 @@ function totals({ totals: sums, pending }, since, failedHref) {
     { label: "Failed", value: total(sums.failed), note: "rejected or given up", href: failedHref },
     figure("Pending", pending, "queued or retrying", { status: "pending" }),
     figure("Failed attempts", sums.failed_attempts, "including retries", { failed_since: since }),
-    {
-      label: "Median latency",
-      value: estimate(sums.p50_ms),
-      note: sums.p99_ms === null ? "no attempts" : `99% within ${estimate(sums.p99_ms)}`,
-      href: href("/destinations"),
-    },
+    { ...latencyFigure(sums), href: href("/destinations") },
   ]);
-}
-
-function chartTable(buckets, unit) {
-  const series = Object.values(charts(unit)).flat().toSpliced(2, 0, { field: "failed", name: "Failed", format: number });
-  const columns = series.map(({ field, name, format }) =>
-    ({ title: name, class: "number", cell: (bucket) => (format === duration ? estimate : format)(bucket[field]) }));
-  return h("details", {},
-    h("summary", {}, "Show the charts as a table"),
-    table({
-      label: `Figures by ${unit}`,
-      rows: buckets.toReversed(),
-      key: (bucket) => bucket.start,
-      columns: [{ title: "From", cell: (bucket) => time(bucket.start) }, ...columns],
-    }));
 }

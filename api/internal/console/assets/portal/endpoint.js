@@ -7,6 +7,7 @@ import { h, patch } from "../shared/dom.js";
 import { live } from "../shared/live.js";
 import { table } from "../shared/table.js";
 import { shortTime, time } from "../shared/time.js";
+import { trafficCard } from "../shared/traffic.js";
 import { badge, button, empty, pageHeader } from "../shared/widgets.js";
 import { advancedCards } from "./advanced/cards.js";
 import { firstInLine, loadOrder } from "./advanced/order.js";
@@ -16,7 +17,7 @@ import {
   filterForm, isFiltered, listParams, messageFields, nothingFound, resultFields, statusField,
 } from "./filters.js";
 import { headersCard } from "./headers.js";
-import { backlog, dayCard, plainState, stateReason } from "./health.js";
+import { backlog, plainState, stateReason } from "./health.js";
 import { href, link, tabs } from "./links.js";
 import { messageColumns } from "./messages.js";
 import { endpointName } from "./names.js";
@@ -38,6 +39,13 @@ async function loadEndpoint(id) {
   const [endpoint, conditions] = await Promise.all([app.get(path`/endpoint/${id}`, { with_health: true }), loadConditions(app)]);
   return { ...endpoint, conditions };
 }
+
+/**
+ * Loads an endpoint's traffic. A short range spares the server the route's other counts.
+ * @type {(id: string, period: string) => Promise<import("../shared/traffic.js").Stats | undefined>}
+ */
+const loadTraffic = async (id, period) =>
+  (await app.get(path`/endpoint/${id}/stats`, { period, since: new Date(Date.now() - 60_000).toISOString() })).traffic;
 
 /** Says what the endpoint's plain state means for its messages, and what helps. */
 function consequence({ state, lastSuccessAt, waitingFor }) {
@@ -165,7 +173,7 @@ async function consumersView({ params: { id }, query, signal }) {
 async function messagesView({ params: { id }, query, signal }) {
   const loadMissed = missedLoader();
   const top = h("div", { class: "stack" });
-  const [fields, list] = await Promise.all([messageFields(query), live({
+  const [fields, traffic, list] = await Promise.all([messageFields(query), trafficCard(signal, (period) => loadTraffic(id, period)), live({
     signal,
     async load() {
       const [endpoint, page] = await Promise.all([
@@ -176,11 +184,11 @@ async function messagesView({ params: { id }, query, signal }) {
       return [endpoint, page, tasks, order, await loadMissed(endpoint, tasks)];
     },
     render([endpoint, page, tasks, order, missed], refresh) {
-      patch(top, heading(endpoint, "", order && firstInLine(endpoint, order, refresh)), missed, taskTable(tasks, refresh), dayCard(endpoint.health));
+      patch(top, heading(endpoint, "", order && firstInLine(endpoint, order, refresh)), missed, taskTable(tasks, refresh));
       return [messageTable(endpoint, page, query), pager(page, query)];
     },
   })]);
-  return [top, listHeading("Messages", list), filterForm(query, statusField(query), fields), list.element];
+  return [top, traffic, listHeading("Messages", list), filterForm(query, statusField(query), fields), list.element];
 }
 
 /** @type {import("../shared/router.js").View} */

@@ -1,13 +1,12 @@
 // An endpoint's state in words, and its last day as a chart.
 
 import { resultName } from "../shared/causes.js";
-import { barChart, smallChart } from "../shared/chart.js";
+import { smallChart } from "../shared/chart.js";
 import { conditionLine, isComplete, ofEndpoint } from "../shared/conditions.js";
 import { h } from "../shared/dom.js";
 import { count, number, percent } from "../shared/format.js";
-import { table } from "../shared/table.js";
 import { countdown, shortTime, time } from "../shared/time.js";
-import { badge, card } from "../shared/widgets.js";
+import { badge } from "../shared/widgets.js";
 import { attemptURL } from "./attempts.js";
 
 /**
@@ -130,31 +129,4 @@ export function dayCell({ lastDay }) {
   const lastFailure = lastDay.findLast((hour) => hour.fail > 0);
   const label = lastFailure ? `the last failure in the hour from ${shortTime(lastFailure.start)}` : "no failures";
   return [h("small", {}, summary), isWorthChart(lastDay) && smallChart(`Attempts per hour, with ${label}`, lastDay, series)];
-}
-
-/**
- * The last day in words, and as a chart and a table if several hours had attempts.
- * @param {Health} health
- */
-export function dayCard({ lastDay }) {
-  if (!lastDay) return null;
-  const summary = daySummary(lastDay);
-  if (!summary) return null;
-  if (!isWorthChart(lastDay)) return h("p", { class: "muted" }, `Last 24 hours: ${summary}.`);
-  /** @param {"success" | "fail"} field */
-  const figure = (field) => (/** @type {Hour} */ hour) => number(hour[field]);
-  return card({ title: "Last 24 hours", description: summary },
-    barChart("Attempts per hour", lastDay, series),
-    h("details", {},
-      h("summary", {}, "Show as a table"),
-      table({
-        label: "Attempts per hour",
-        rows: lastDay.toReversed(),
-        key: (hour) => hour.start,
-        columns: [
-          { title: "Hour from", cell: (hour) => time(hour.start) },
-          { title: "Succeeded", class: "number", cell: figure("success") },
-          { title: "Failed", class: "number", cell: figure("fail") },
-        ],
-      })));
 }

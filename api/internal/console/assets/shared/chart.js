@@ -8,7 +8,8 @@ import { localTime, time } from "./time.js";
  * @typedef {Record<string, any>} Bucket A period's `start`, and a number for each Series.
  */
 
-const dayMs = 86_400_000;
+const hourMs = 3_600_000;
+const dayMs = 24 * hourMs;
 const minColumns = 6; // fewer would make the bars very wide
 const maxLabels = 4; // as many as fit on a phone
 const clock = new Intl.DateTimeFormat(undefined, { hour: "numeric", minute: "2-digit" });
@@ -40,11 +41,11 @@ function axisLabels(buckets) {
  * Returns the buckets from the first one with data on. If those are few, empty future ones follow.
  * @param {Bucket[]} buckets
  * @param {Series[]} series
+ * @param {number} lengthMs Of a bucket.
  */
-function fromFirstData(buckets, series) {
+function fromFirstData(buckets, series, lengthMs) {
   const first = buckets.findIndex((bucket) => series.some(({ field }) => bucket[field] > 0));
   const shown = buckets.slice(Math.max(first, 0));
-  const lengthMs = Date.parse(buckets[1].start) - Date.parse(buckets[0].start);
   while (shown.length < minColumns) {
     shown.push({ start: new Date(Date.parse(shown[0].start) + shown.length * lengthMs).toISOString() });
   }
@@ -91,14 +92,14 @@ const plot = (buckets, series, top, lines) =>
     buckets.map((bucket, column) => bars(bucket, column, series, top)));
 
 /**
- * Draws the bars alone, small enough for a row of a table.
+ * Draws the bars of hours alone, small enough for a row of a table.
  * @param {string} label Says in words what they show.
  * @param {Bucket[]} buckets
  * @param {Series[]} series
  */
 export function smallChart(label, buckets, series) {
   return h("div", { class: "chart bare", role: "img", "aria-label": label },
-    plot(fromFirstData(buckets, series), series, highestValue(buckets, series), [100]));
+    plot(fromFirstData(buckets, series, hourMs), series, highestValue(buckets, series), [100]));
 }
 
 /**
@@ -106,12 +107,13 @@ export function smallChart(label, buckets, series) {
  * @param {string} title
  * @param {Bucket[]} buckets
  * @param {Series[]} series
+ * @param {number} lengthMs Of a bucket.
  */
-export function barChart(title, buckets, series) {
+export function barChart(title, buckets, series, lengthMs) {
   const highest = highestValue(buckets, series);
   if (!highest) return h("p", { class: "muted" }, "Nothing was recorded in this period.");
   const top = axisTop(highest);
-  const shown = fromFirstData(buckets, series);
+  const shown = fromFirstData(buckets, series, lengthMs);
   const { format } = series[0];
   const label = `${title}, at most ${format(highest)}. The figures follow as a table.`;
   return h("div", { class: "chart", role: "img", "aria-label": label },

@@ -4,8 +4,9 @@ import { applicationRoutes } from "../../portal/routes.js";
 import { h } from "../../shared/dom.js";
 import { count } from "../../shared/format.js";
 import { time } from "../../shared/time.js";
+import { trafficCard } from "../../shared/traffic.js";
 import { button, card, facts, idText, pageHeader } from "../../shared/widgets.js";
-import { href, may } from "../session.js";
+import { api, href, may } from "../session.js";
 import { deleteCustomer, editCustomer } from "./form.js";
 import { applicationKind, framed } from "./frame.js";
 import { revokePortalLinks } from "./portal-links.js";
@@ -56,9 +57,19 @@ async function detailsView(_, loading) {
   ];
 }
 
+/**
+ * The application's endpoints, and their traffic together.
+ * @type {import("./frame.js").InnerView}
+ */
+const overviewView = (visit) => Promise.all([
+  applicationRoutes["/"](visit),
+  trafficCard(visit.signal, (period) => api.get("/stats", { app: visit.params.app, period })),
+]);
+
 /** The views of one customer, by their routes in the console. */
 export const customerRoutes = {
   ...Object.fromEntries(Object.entries(applicationRoutes)
     .map(([route, view]) => [`/apps/:app${route.replace(/\/$/, "")}`, framed(applicationKind, route, view)])),
+  "/apps/:app": framed(applicationKind, "/", overviewView),
   "/apps/:app/details": framed(applicationKind, "/details", detailsView),
 };
