@@ -26,6 +26,9 @@ const (
 	// maxSilence is how long a pull waits for a response before it looks for the reason.
 	maxSilence = 250 * time.Millisecond
 
+	// maxOpenPull bounds the wait for a message. A stop waits that long, so that no message goes to a closed connection.
+	maxOpenPull = time.Second
+
 	// unrecordedDelay is when a refused message returns, if there was no space to record it.
 	unrecordedDelay = time.Minute
 )
@@ -42,12 +45,14 @@ type consumer struct {
 	stream, name, created string
 	pullSubject           string
 	ackWait, maxAckWait   time.Duration // they differ with a backoff
+	maxWait               time.Duration // of a pull
 	maxMessages, maxBytes int           // of a pull
 	maxAckPending         int
 
 	inbox     string
 	replies   *nats.Subscription
 	pulls     int
+	isEmpty   bool      // an open pull has just ended without a message, so the next read needs no pull
 	fullSince time.Time // since when max_ack_pending has left each pull empty, or zero
 
 	held       []pulled  // not settled, in the stream's order
@@ -94,6 +99,7 @@ func (c *consumer) adopt(info *jetstream.ConsumerInfo) error {
 		c.maxAckPending = math.MaxInt
 	}
 	c.ackWait, c.maxAckWait = config.AckWait, slices.Max(append(config.BackOff, config.AckWait))
+	c.maxWait = min(cmp.Or(config.MaxRequestExpires, maxOpenPull), maxOpenPull, c.ackWait/10)
 	c.maxMessages = min(cmp.Or(config.MaxRequestBatch, maxPull), maxPull, c.maxAckPending)
 	c.maxBytes = cmp.Or(config.MaxRequestMaxBytes, maxBatchBytes+int(c.conn.MaxPayload()))
 	return nil
@@ -148,9 +154,9 @@ func (c *consumer) read(ctx context.Context, limit int) (batch []item, more bool
 		c.held = nil
 		c.order.doubt()
 	}
-	more = true
-	if len(c.held) == 0 && c.order.doubtSince.IsZero() {
-		if more, err = c.pull(ctx, limit); err != nil {
+	more, c.isEmpty = !c.isEmpty, false
+	if more && len(c.held) == 0 && c.order.doubtSince.IsZero() {
+		if more, err = c.pull(ctx, limit, 0); err != nil {
 			return nil, false, err
 		}
 	}
@@ -178,9 +184,17 @@ func (c *consumer) read(ctx context.Context, limit int) (batch []item, more bool
 	return batch, more, nil
 }
 
-// pull adds the messages that are ready to held. The library's Fetch can bound their number or their
-// size, but not both, so this makes JetStream's request itself.
-func (c *consumer) pull(ctx context.Context, limit int) (more bool, err error) {
+// await implements announcer. It asks for one message, because the server ends a pull early only when it is full.
+func (c *consumer) await(ctx context.Context, wait time.Duration) (arrived bool, err error) {
+	if len(c.held) > 0 || !c.order.doubtSince.IsZero() || !c.fullSince.IsZero() {
+		return false, nil
+	}
+	return c.pull(ctx, 1, min(wait, c.maxWait))
+}
+
+// pull adds the messages that are ready, or that arrive within wait, to held. The library's Fetch can bound
+// their number or their size, but not both, so this makes JetStream's request itself.
+func (c *consumer) pull(ctx context.Context, limit int, wait time.Duration) (more bool, err error) {
 	defer func() {
 		if err != nil {
 			err = c.explain(fmt.Errorf("pull: %w", err))
@@ -196,12 +210,12 @@ func (c *consumer) pull(ctx context.Context, limit int) (more bool, err error) {
 	// The server does not end a pull that asks for more than max_ack_pending allows.
 	limit = max(min(limit, c.maxMessages, c.maxAckPending-len(c.held)-len(c.parked)), 1)
 	reply := c.inbox + "." + strconv.Itoa(c.pulls)
-	request := fmt.Appendf(nil, `{"batch":%d,"max_bytes":%d,"no_wait":true}`, limit, c.maxBytes)
+	request := fmt.Appendf(nil, `{"batch":%d,"max_bytes":%d,"no_wait":%t,"expires":%d}`, limit, c.maxBytes, wait == 0, wait)
 	if err := c.conn.PublishRequest(c.pullSubject, reply, request); err != nil {
 		return false, err
 	}
 	for got := 0; got < limit; {
-		m, err := c.replies.NextMsg(maxSilence)
+		m, err := c.replies.NextMsg(wait + maxSilence)
 		if errors.Is(err, nats.ErrTimeout) {
 			if ended, err := c.endStuckPull(ctx); ended || err != nil {
 				return got > 0, err
@@ -219,6 +233,9 @@ func (c *consumer) pull(ctx context.Context, limit int) (more bool, err error) {
 			}
 			got++
 		case m.Subject != reply: // the end of an earlier pull
+		case wait > 0: // the next read reports any trouble that lasts
+			c.isEmpty = status == "408"
+			return false, nil
 		case status == "404", status == "408", strings.Contains(text, "MaxAckPending"):
 			return false, nil
 		case got > 0:
@@ -344,6 +361,7 @@ func (c *consumer) count(ctx context.Context, changed bool) (pending, refused in
 	if err != nil {
 		return 0, 0, err
 	}
+	c.isEmpty = false // an open pull also ends empty if max_ack_pending is reached
 	if changed || !c.counted {
 		if c.refused, err = c.refusals.count(); err != nil {
 			return 0, 0, err

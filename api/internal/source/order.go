@@ -95,8 +95,8 @@ func (c *consumer) inOrder(ctx context.Context) (int, error) {
 // probe pulls one message. Repeated messages come first, so if it is one, probe pulls the others too.
 func (c *consumer) probe(ctx context.Context) (returned bool, err error) {
 	o, before := &c.order, c.returns
-	if _, err = c.pull(ctx, 1); err == nil && c.returns > before && o.away > 1 {
-		_, err = c.pull(ctx, o.away-1)
+	if _, err = c.pull(ctx, 1, 0); err == nil && c.returns > before && o.away > 1 {
+		_, err = c.pull(ctx, o.away-1, 0)
 	}
 	o.away -= c.returns - before
 	if c.returns == before {

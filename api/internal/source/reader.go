@@ -60,6 +60,12 @@ type reader interface {
 	close()
 }
 
+// An announcer is a reader whose source tells it of a new request.
+type announcer interface {
+	// await waits at most so long for a request, which the next read returns. A stop must let it finish.
+	await(context.Context, time.Duration) (arrived bool, err error)
+}
+
 // An obstructed is a reader that can have requests which it may not read yet.
 type obstructed interface {
 	// obstacle returns the reason and the age of the wait, or nil.

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -83,6 +84,10 @@ type shop struct {
 
 func openShop(t *testing.T) *shop {
 	t.Parallel()
+	return newShop(t)
+}
+
+func newShop(t *testing.T) *shop {
 	quiet := slog.New(slog.DiscardHandler)
 	tr, err := transport.New(transport.Options{EgressAllow: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}, Logger: quiet})
 	must.NoError(t, err)
@@ -383,4 +388,33 @@ func TestWrongURLGivesAFailingSourceAndShowsNoPassword(t *testing.T) {
 			t.Errorf("%s: %s, want %s with %q", c.url, text, c.name, c.want)
 		}
 	}
+}
+
+// A trickle has one request, and notes when it is read.
+type trickle struct {
+	memoryTable
+	reads []time.Time
+}
+
+func (r *trickle) open(context.Context, *intake) (reader, error) { return r, nil }
+
+func (r *trickle) read(context.Context, int) ([]item, bool, error) {
+	r.reads = append(r.reads, time.Now())
+	return slices.Clone(r.rows), false, nil
+}
+
+func TestSourceIsReadOftenOnlyWhileItIsInUse(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newShop(t)
+		s.insert("acme", `{"eventType":"a","payload":{}}`)
+		table := &trickle{memoryTable: s.table}
+		s.driver, s.poll = table, 100*time.Millisecond
+		stop, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+		defer cancel()
+		_, err := s.session(stop)
+		must.NoError(t, err)
+		last := len(table.reads) - 1
+		must.Equal(t, "the wait after a request", table.reads[1].Sub(table.reads[0]), 10*time.Millisecond)
+		must.Equal(t, "the wait of an idle source", table.reads[last].Sub(table.reads[last-1]), s.poll)
+	})
 }

@@ -268,3 +268,24 @@ func TestThreeServersShareAConsumerThroughAKill(t *testing.T) {
 		t.Errorf("want 1 to %d", maxDuplicates)
 	}
 }
+
+func TestJetStreamHandsAMessageToAnOpenPull(t *testing.T) {
+	t.Parallel()
+	in, b := newInbox(t), newBroker(t, nil)
+	stream := b.addStream()
+	n := startNode(t, b.source("&poll=1s"))
+	for i := range 3 {
+		until(t, "a pull is open", func() (bool, any) {
+			consumer, err := stream.Consumer(t.Context(), "harepost")
+			return err == nil && consumer.CachedInfo().NumWaiting == 1, err
+		})
+		b.publish("hooks.a", envelope(in.send(i)))
+		in.await(t, i+1)
+		must.NoError(t, n.Stop(t.Context()))
+		consumer, err := stream.Consumer(t.Context(), "harepost")
+		must.NoError(t, err)
+		must.Equal(t, "the pulls and messages that a stop has left", consumer.CachedInfo().NumWaiting+consumer.CachedInfo().NumAckPending, 0)
+		must.NoError(t, n.Start(t.Context()))
+	}
+	b.awaitEmpty()
+}
