@@ -210,3 +210,18 @@ func TestScrubRemovesTheRangeKeyOfAnEarlierRelease(t *testing.T) {
 		t.Error("the range key is left")
 	}
 }
+
+// Pebble would soon compact one wide table of tombstones, with all the tables that it spans.
+func TestScrubFlushesDistantTombstonesIntoSeparateTables(t *testing.T) {
+	const keys = 12_000
+	s := openScrubbed(t, keys)
+	s.settle()
+	before, erased := s.Metrics().Levels[0].TablesFlushed, []int{0, keys / 2, keys - 1}
+	for _, i := range erased {
+		s.must(s.pebble.Delete(scrubKey(i), pebble.NoSync))
+	}
+	s.must(s.Scrub(t.Context(), []byte("P")))
+	if flushed := s.Metrics().Levels[0].TablesFlushed - before; flushed < uint64(len(erased)) || slices.ContainsFunc(erased, s.onDisk) {
+		t.Errorf("%d tables were flushed; an erased value is left: %t", flushed, slices.ContainsFunc(erased, s.onDisk))
+	}
+}
