@@ -266,6 +266,12 @@ func (f *Filter) matchNow(d *Delivery) bool {
 	return f.Label == "" || slices.Contains(d.Labels, f.Label)
 }
 
+// Mark returns a text that is in the encoded record of every delivery that passes the filter. It is
+// empty if the filter names none.
+func (f *Filter) Mark() string {
+	return cmp.Or(f.IdempotencyKey, f.CallbackOf, f.OrderingKey, f.Label, f.ScheduleID, f.Queue, f.EventType)
+}
+
 func (f *Filter) matchFailure(a Attempt) bool {
 	return a.Error != "" && !a.CreatedAt.Before(f.FailedSince)
 }

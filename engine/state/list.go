@@ -40,6 +40,9 @@ type ListOptions struct {
 	OldestFirst bool // only for one account
 	AsStored    bool // without the effect of [State.ShowAsCanceled]
 
+	// Keep, if not nil, is a further filter. It spares the copies of the deliveries that the caller would drop.
+	Keep func(delivery.Delivery) bool
+
 	// MatchPayload applies Filter.Payload, which requires it, to a delivery that has passed the other
 	// fields. The row of a send has its body, unless that was dropped.
 	MatchPayload func(d *delivery.Delivery, f *Stored) (_ bool, searchedBytes int, _ error)
@@ -53,7 +56,7 @@ func (s *State) ListWith(o ListOptions, a account.ID, f *delivery.Filter, after 
 	case f.Payload != "" && o.MatchPayload == nil:
 		return delivery.Page{}, errors.New("state: this list cannot search payloads")
 	}
-	l := lister{filter: f, limit: limit, ascending: o.OldestFirst, matchPayload: o.MatchPayload}
+	l := lister{filter: f, limit: limit, ascending: o.OldestFirst, keep: o.Keep, matchPayload: o.MatchPayload}
 	if !o.AsStored {
 		l.deleted = s.deleted.load()
 	}
@@ -71,6 +74,7 @@ type lister struct {
 	lower     delivery.ID // inclusive
 	upper     delivery.ID // exclusive
 
+	keep         func(delivery.Delivery) bool
 	matchPayload func(*delivery.Delivery, *Stored) (bool, int, error)
 
 	deleted deletionTimes
@@ -78,6 +82,7 @@ type lister struct {
 	snap    *pebble.Snapshot
 	sources sourceHeap
 	guide   *appGuide // nil if no index helps
+	mark    []byte    // a row without it needs no decoding; empty with a guide, which must see each row
 
 	examined int // rows, and other reads at their cost in rows
 	bytes    int // size of the stored rows examined
@@ -90,6 +95,9 @@ func (l *lister) list(s *State, a account.ID, after delivery.ID) (err error) {
 	l.bounds(after)
 	if !l.ascending {
 		l.guide = s.guideFor(a, l.filter)
+	}
+	if l.guide == nil {
+		l.mark = []byte(l.filter.Mark())
 	}
 	// Read memory before taking the snapshot. A delivery that moves to Pebble in between then
 	// appears in both, and is never missed.
@@ -313,6 +321,10 @@ func (l *lister) run() error {
 
 // examine adds the current delivery of a source to the page, if it matches and the page has space.
 func (l *lister) examine(src *source) (isFull bool, err error) {
+	if size, lacks := src.lacks(l.mark); lacks {
+		l.bytes += size
+		return false, nil
+	}
 	found, size, err := src.stored(l.snap)
 	if err != nil {
 		return false, err
@@ -325,7 +337,7 @@ func (l *lister) examine(src *source) (isFull bool, err error) {
 	if l.guide != nil && !l.guide.selects(d.Message.App, d.Message.EventType) {
 		return false, l.guide.skip(l)
 	}
-	isMatch := l.filter.Match(&d)
+	isMatch := l.filter.Match(&d) && (l.keep == nil || l.keep(d))
 	if isMatch && l.filter.Payload != "" {
 		isMatch, err = l.search(src, d, found)
 	}

@@ -190,3 +190,19 @@ func BenchmarkListOfAllAccounts(b *testing.B) {
 		w.page(account.All, delivery.Filter{}, delivery.ID{}, 50)
 	}
 }
+
+func TestListByKeyDecodesNoOtherRows(t *testing.T) {
+	w := newListWorld(t, 1)
+	for range 1000 {
+		w.message(1, 1, "a", delivery.Delivered, 0)
+	}
+	w.apply()
+	allocations := testing.AllocsPerRun(3, func() {
+		if page, err := w.List(1, &delivery.Filter{IdempotencyKey: "absent"}, delivery.ID{}, 10); err != nil || len(page.Deliveries) > 0 {
+			t.Errorf("%d deliveries: %v", len(page.Deliveries), err)
+		}
+	})
+	if allocations > 500 {
+		t.Errorf("%.0f allocations for 1,000 rows", allocations)
+	}
+}

@@ -93,6 +93,17 @@ func (s *source) close() (err error) {
 	return err
 }
 
+// lacks reports whether the current delivery is a row that does not contain mark, and the row's size.
+// That takes a fraction of the time of decoding. It leaves all errors to stored.
+func (s *source) lacks(mark []byte) (size int, _ bool) {
+	if len(mark) == 0 || s.it == nil {
+		return 0, false
+	}
+	v, _ := s.it.ValueAndErr()
+	w, err := delivery.DecodeRow(v)
+	return len(v), err == nil && !bytes.Contains(w.Record, mark)
+}
+
 // stored returns the current delivery, and the size of its stored row.
 func (s *source) stored(snap *pebble.Snapshot) (f Stored, size int, err error) {
 	f = Stored{Status: s.place.Status, place: s.place}

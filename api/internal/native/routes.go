@@ -56,7 +56,7 @@ func (h *Handlers) deliveryRoutes() []web.Route {
 	return []web.Route{
 		{Method: "GET", Path: "/v1/deliveries", Access: Account, Scope: web.Read, Handle: h.ListDeliveries, Flags: AcrossAccounts, Doc: web.Doc{
 			ID: "listDeliveries", Tag: "Deliveries", Summary: "List deliveries, newest first",
-			Description: "Lists the account's retained deliveries that match all given filters. Unknown parameters are ignored and listed in `warnings`.",
+			Description: "Lists the account's retained deliveries that match all given filters. " + boundedScan,
 			Params:      withFilters("Limit", "Cursor", "Status"), Out: web.Out(200, "DeliveryPage", "A page of results"),
 		}},
 		{Method: "GET", Path: "/v1/deliveries/{id}", Access: Account, Scope: web.Read, Handle: h.GetDelivery, Doc: web.Doc{
@@ -116,7 +116,7 @@ func (h *Handlers) deadLetterRoutes() []web.Route {
 	return []web.Route{
 		{Method: "GET", Path: "/v1/dead-letters", Access: Account, Scope: web.Read, Handle: h.ListDeadLetters, Flags: AcrossAccounts, Doc: web.Doc{
 			ID: "listDeadLetters", Tag: "Dead letters and control", Summary: "List dead letters, newest first",
-			Description: "Lists deliveries with the status `dead_letter` or `rejected`. By default, those of sends are kept with their payloads until they are replayed or purged.",
+			Description: "Lists deliveries with the status `dead_letter` or `rejected`. By default, those of sends are kept with their payloads until they are replayed or purged. " + boundedScan,
 			Params:      withFilters("Limit", "Cursor", "DeadStatus"), Out: web.Out(200, "DeliveryPage", "A page of results"),
 		}},
 		{Method: "DELETE", Path: "/v1/dead-letters", Access: Account, Scope: web.Full, Handle: h.PurgeDeadLetters, Flags: web.DryRun, Doc: web.Doc{
@@ -583,3 +583,6 @@ func withFilters(params ...string) []string {
 	return append(params, "Target", "Host", "TargetContains", "PayloadContains", "DestinationName", "Cause", "ResponseStatus", "Label", "IdempotencyKey", "OrderingKey",
 		"App", "Endpoint", "EventType", "Since", "Until", "UpdatedSince", "FailedSince", "InQueue", "OfSchedule", "CallbackOf", "OfKey")
 }
+
+const boundedScan = "A page examines about 2,000 deliveries, so **an empty page does not mean that nothing matches**: " +
+	"follow `next_cursor` until it is null. That also holds for an idempotency key."

@@ -106,6 +106,10 @@ func (l listFlags) list(sh *terminal.Shell, api *remote.Session, allAccounts boo
 	if err != nil && (page.NextCursor == nil || api.JSON) { // nothing was read, or a script would miss the rest
 		return api.Explain(err)
 	}
+	if err != nil && len(page.Data) == 0 { // an empty list would pass for the whole result
+		fmt.Fprintf(sh.Err, "The search has not ended: repeat the command with --cursor %s\n", *page.NextCursor)
+		return api.Explain(err)
+	}
 	if err := summaryView(allAccounts).PrintList(sh, api, page.Data); err != nil {
 		return err
 	}

@@ -43,3 +43,21 @@ func TestFindListsMatchesAndFailsWithoutOne(t *testing.T) {
 		}
 	}
 }
+
+func TestListDoesNotTakeAnEmptyPageForTheResult(t *testing.T) {
+	_, env := cmdtest.CannedAPI(t, map[string][]string{
+		"GET /v1/deliveries?idempotency_key=old&limit=25":           {`200 {"data":[],"next_cursor":"c"}`},
+		"GET /v1/deliveries?cursor=c&idempotency_key=old&limit=25":  {`200 {"data":[{"queue_id":"hr_1"}],"next_cursor":null}`},
+		"GET /v1/deliveries?idempotency_key=lost&limit=25":          {`200 {"data":[],"next_cursor":"c"}`},
+		"GET /v1/deliveries?cursor=c&idempotency_key=lost&limit=25": {`403 {"error":"the key has expired"}`},
+	})
+	list := func(key string) (int, string, string) {
+		return runHere(t, "deliveries", "list", "--url", strings.TrimPrefix(env[0], "HAREPOST_URL="), "--api-key=k", "--idempotency-key", key)
+	}
+	if status, stdout, stderr := list("old"); status != exit.OK || !strings.Contains(stdout, "hr_1") {
+		t.Errorf("exits with %d:\n%s\n%s", status, stdout, stderr)
+	}
+	if status, stdout, stderr := list("lost"); status == exit.OK || stdout != "" || !strings.HasPrefix(stderr, "The search has not ended: repeat the command with --cursor c") {
+		t.Errorf("exits with %d:\n%s\n%s", status, stdout, stderr)
+	}
+}

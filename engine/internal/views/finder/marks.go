@@ -10,6 +10,7 @@ import (
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/stored/record"
+	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/internal/phrase"
 	"github.com/harepost/harepost/internal/search"
 )
@@ -84,9 +85,13 @@ func (r *run) findDeliveries() {
 	if len(r.hits.list) > 0 && r.hits.list[0].rank <= partial { // the text is probably a name, whose search must stay fast
 		r.left.pages /= 5
 	}
+	marked := state.ListOptions{Keep: func(d delivery.Delivery) bool {
+		field, _ := r.matchMarks(&d)
+		return field != ""
+	}}
 	exactHits := 0
 	for more := true; more && r.left.pages > 0 && exactHits <= r.query.Limit; r.left.pages-- {
-		page, err := r.state.List(a, &filter, before, pageDeliveries)
+		page, err := r.state.ListWith(marked, a, &filter, before, pageDeliveries)
 		for i := range page.Deliveries {
 			if r.offerDelivery(&page.Deliveries[i]) {
 				exactHits++
@@ -105,17 +110,20 @@ func (r *run) findDeliveries() {
 	r.noteSearched(place)
 }
 
-// offerDelivery adds d if a term is one of its marks or a part of a send's URL, and reports whether the match is exact.
-func (r *run) offerDelivery(d *delivery.Delivery) bool {
-	field, isExact := r.result.Terms.Match(&search.Marks{
+// matchMarks returns the field in which d has a term as a mark or as a part of a send's URL, or "".
+func (r *run) matchMarks(d *delivery.Delivery) (field string, isExact bool) {
+	field, isExact = r.result.Terms.Match(&search.Marks{
 		IdempotencyKey: d.IdempotencyKey, OrderingKey: d.OrderingKey, Traceparent: d.Traceparent, Labels: d.Labels,
 	})
 	if field == "" && d.Message.ID.IsZero() && slices.ContainsFunc(r.result.Terms, func(t search.Term) bool { return t.IsPartOfURL(d.Target) }) {
 		field = "url"
 	}
-	if field == "" {
-		return false
-	}
+	return field, isExact
+}
+
+// offerDelivery adds d, which matchMarks has found, and reports whether the match is exact.
+func (r *run) offerDelivery(d *delivery.Delivery) bool {
+	field, isExact := r.matchMarks(d)
 	a, m := account.ID(d.Account), match{related, field}
 	if app := fanout.ID(d.Message.App); !app.IsZero() {
 		if _, exists := r.loadApp(a, app); !exists {
