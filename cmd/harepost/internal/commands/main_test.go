@@ -22,10 +22,11 @@ func TestMain(m *testing.M) {
 // run runs a command of this package and returns the exit status.
 func run(sh *terminal.Shell, args []string) int {
 	return cmdline.Run(sh, new(struct {
-		Backup BackupCmd `cmd:""`
-		Find   FindCmd   `cmd:""`
-		Send   SendCmd   `cmd:""`
-		Top    TopCmd    `cmd:""`
+		Backup     BackupCmd     `cmd:""`
+		Find       FindCmd       `cmd:""`
+		Deliveries DeliveriesCmd `cmd:""`
+		Send       SendCmd       `cmd:""`
+		Top        TopCmd        `cmd:""`
 	}), args)
 }
 
