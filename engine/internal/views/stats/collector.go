@@ -32,12 +32,11 @@ type Collector struct {
 	series    map[account.ID]*series
 	lanes     map[account.ID]*laneResults
 	receivers *receiverTable
-	deletedAt int64           // Unix milliseconds: when the last deletion of an endpoint or an application was applied
-	record    delivery.Record // scratch
-	since     time.Time       // see Report.CountedSince
-	started   time.Time       // of this process, which has no earlier minutes
-	caughtUp  bool            // every further entry is new
-	dirty     bool            // changed since the last save
+	deletedAt int64     // Unix milliseconds: when the last deletion of an endpoint or an application was applied
+	since     time.Time // see Report.CountedSince
+	started   time.Time // of this process, which has no earlier minutes
+	caughtUp  bool      // every further entry is new
+	dirty     bool      // changed since the last save
 }
 
 // New returns an empty Collector that keeps its file in dir.

@@ -54,9 +54,10 @@ func (c *Collector) receiverOf(key ReceiverKey, encodedRecord []byte) *receiver 
 	r := c.receivers.byKey[key]
 	if r == nil {
 		r = c.receivers.add(key)
+		var rec delivery.Record
 		row := delivery.Row{Record: encodedRecord}
-		if delivery.HasParts(encodedRecord) && row.DecodeRecord(&c.record) == nil && c.record.OfMessage() {
-			r.object = c.record.Message.Endpoint
+		if delivery.HasParts(encodedRecord) && row.DecodeRecord(&rec) == nil && rec.OfMessage() {
+			r.object = rec.Message.Endpoint
 		}
 	}
 	return r
