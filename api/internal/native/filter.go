@@ -77,7 +77,12 @@ func parseFilterText(name, value string) (string, error) {
 			return "", problem.RefusedValue(name, value, err.Error())
 		}
 		return host, nil
-	case "event_type", "queue", "schedule_id":
+	case "event_type":
+		if strings.Contains(value, "*") {
+			return "", problem.RefusedValue(name, value, "only a subscription can have a wildcard; give the name of one event type")
+		}
+		return value, checkFilterName(name, value)
+	case "queue", "schedule_id":
 		return value, checkFilterName(name, value)
 	case "payload":
 		if len(value) > fanout.MaxSearchBytes || !utf8.ValidString(value) {
