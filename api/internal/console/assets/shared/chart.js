@@ -31,7 +31,8 @@ const hourLabel = (start) => clock.format(new Date(start)).replace(/:00(?=\s)/, 
 function axisLabels(buckets) {
   const starts = buckets.map(({ start }) => start);
   if (Date.parse(starts[starts.length - 1]) - Date.parse(starts[0]) > dayMs) {
-    return starts.map((start, i) => (i > 0 && dayLabel(start) !== dayLabel(starts[i - 1]) ? time(start, dayLabel) : h("span")));
+    const isFirstWide = starts.length <= minColumns; // otherwise its label could touch the next
+    return starts.map((start, i) => ((i > 0 ? dayLabel(start) !== dayLabel(starts[i - 1]) : isFirstWide) ? time(start, dayLabel) : h("span")));
   }
   const step = Math.ceil(starts.length / maxLabels);
   return starts.map((start, i) => (i % step === 0 && i + step <= starts.length ? time(start, hourLabel) : h("span")));

@@ -66,7 +66,8 @@ export function countingNote({ counted_since: since, buckets }) {
  * @param {Stats} stats
  * @param {Series[]} others The series that follow deliverySeries.
  */
-export function chartTable({ buckets, bucket_seconds: seconds }, others) {
+export function chartTable({ buckets, bucket_seconds: seconds, counted_since: since }, others) {
+  const counted = buckets.filter((bucket) => bucket.accepted + bucket.delivered > 0 || Date.parse(bucket.start) + seconds * 1000 > Date.parse(since));
   const series = [...deliverySeries, ...others].toSpliced(2, 0, { field: "failed", name: "Failed", tone: "bad", format: number });
   const columns = series.map(({ field, name, format }) =>
     ({ title: name, class: "number", cell: (/** @type {Bucket} */ bucket) => (format === duration ? estimate : format)(bucket[field]) }));
@@ -74,7 +75,7 @@ export function chartTable({ buckets, bucket_seconds: seconds }, others) {
     h("summary", {}, "Show the charts as a table"),
     table({
       label: `Figures by ${units[seconds]}`,
-      rows: buckets.toReversed(),
+      rows: counted.toReversed(),
       key: (bucket) => bucket.start,
       columns: [{ title: "From", cell: (bucket) => time(bucket.start) }, ...columns],
     }));
