@@ -17,6 +17,7 @@ import (
 type (
 	HistoryReader   = history.Reader
 	HistoryCache    = history.Cache
+	HistoryPayloads = history.Payloads
 	HistoryQuery    = history.Query
 	HistorySelector = history.Selector
 	HistoryScan     = history.Scan
@@ -49,6 +50,13 @@ func (s *State) History() HistoryReader {
 // SelectMessages returns the next messages that a job resends to an endpoint; see
 // [history.Reader.Select].
 func (s *State) SelectMessages(sel *HistorySelector) (messages []delivery.ID, next delivery.ID, err error) {
+	sel.WasReplayed = func(message delivery.ID) (bool, error) {
+		found, err := s.Find(sel.Account, message.ForEndpoint(sel.Endpoint))
+		if errors.Is(err, ErrNotFound) {
+			return false, nil
+		}
+		return found.Status != delivery.Canceled, err
+	}
 	return s.History().Select(sel, func(message delivery.ID) bool {
 		_, _, inMemory := s.inMemory.get(message.ForEndpoint(sel.Endpoint))
 		return inMemory

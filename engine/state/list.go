@@ -89,6 +89,10 @@ type lister struct {
 	searched int // size of the bodies searched
 	seeks    int // made to find the sources of all accounts
 	page     delivery.Page
+
+	// The arguments of matchPayload, which would otherwise be allocated for each row.
+	current    delivery.Delivery
+	currentRow Stored
 }
 
 func (l *lister) list(s *State, a account.ID, after delivery.ID) (err error) {
@@ -339,7 +343,8 @@ func (l *lister) examine(src *source) (isFull bool, err error) {
 	}
 	isMatch := l.filter.Match(&d) && (l.keep == nil || l.keep(d))
 	if isMatch && l.filter.Payload != "" {
-		isMatch, err = l.search(src, d, found)
+		l.current, l.currentRow = d, found
+		isMatch, err = l.search(src, &l.current, &l.currentRow)
 	}
 	switch {
 	case !isMatch || err != nil:
@@ -352,14 +357,14 @@ func (l *lister) examine(src *source) (isFull bool, err error) {
 	return false, nil
 }
 
-// search applies Filter.Payload. It takes copies, so that a list without that filter allocates none.
-func (l *lister) search(src *source, d delivery.Delivery, found Stored) (isMatch bool, err error) {
+// search applies Filter.Payload.
+func (l *lister) search(src *source, d *delivery.Delivery, found *Stored) (isMatch bool, err error) {
 	if !found.Row.HasBody {
 		if found.Row.Body, found.Row.HasBody, err = src.body(l.snap); err != nil {
 			return false, fmt.Errorf("body of %s: %w", d.ID, err)
 		}
 	}
-	isMatch, searchedBytes, err := l.matchPayload(&d, &found)
+	isMatch, searchedBytes, err := l.matchPayload(d, found)
 	l.searched += searchedBytes
 	return isMatch, err
 }

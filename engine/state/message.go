@@ -19,13 +19,18 @@ import (
 // is the record of f. A payload does not expire for a pending delivery. An in-memory delivery needs
 // no read from Pebble.
 func (s *State) Payload(f *Stored, rec *delivery.Record, now time.Time) (payload []byte, sealed bool, err error) {
+	return f.Payload(s.History().Payload, rec, now)
+}
+
+// Payload is [State.Payload] with a function that reads the payload of a stored message.
+func (f *Stored) Payload(read func(a account.ID, message delivery.ID, now int64) ([]byte, bool, error), rec *delivery.Record, now time.Time) (payload []byte, sealed bool, err error) {
 	if m := f.message; m != nil {
 		return m.Payload, m.Sealed, nil
 	}
 	if !f.Status.Final() {
 		now = time.Time{}
 	}
-	return s.History().Payload(account.ID(rec.Account), rec.Message.ID, now.UnixMilli())
+	return read(account.ID(rec.Account), rec.Message.ID, now.UnixMilli())
 }
 
 // PayloadExpiry returns when the payload of a delivery's message expires, in Unix milliseconds.
@@ -222,7 +227,7 @@ func (mw *messageWriter) noteQueued(b *writeBatch, w *delivery.Row, due int64, a
 
 // cancelReasons are the errors that the history shows for a delivery that a command has canceled.
 var cancelReasons = map[command.Kind]string{
-	command.KindControl: "canceled: the delivery was canceled",
+	command.KindControl: fanout.CanceledOnRequest,
 	command.KindExpunge: "canceled: the payload was expunged",
 	command.KindErase:   "canceled: the payload was expunged",
 }

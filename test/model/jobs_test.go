@@ -76,7 +76,7 @@ func (w *world) startTask(rng *rand.Rand) {
 }
 
 func (w *world) recoverAt(e *endpoint) {
-	w.runTask(e, "recover", object{}, func(_ *message, d *entry) bool { return d != nil && d.attempted() && !d.arrived })
+	w.runTask(e, "recover", object{}, func(_ *message, d *entry) bool { return d != nil && d.attempted() && !d.arrived && !d.isWithdrawn() })
 }
 
 // runTask runs a task at an endpoint. selects decides on a message, whose delivery d may be nil.

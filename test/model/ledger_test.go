@@ -124,6 +124,8 @@ func (d *entry) status() string {
 }
 
 // attempted reports whether /api/v1 shows an attempt.
+func (d *entry) isWithdrawn() bool { return d.cancels > 0 && d.final == canceled }
+
 func (d *entry) attempted() bool { return len(d.attempts)+d.cancels > 0 }
 
 // progress returns the status under /api/v1.

@@ -235,12 +235,12 @@ func (w *world) finish() {
 // sendFailuresAgain recovers an endpoint. A recovery misses what a clock that was ahead has dated,
 // and takes time at an ordered endpoint.
 func (w *world) sendFailuresAgain(e *endpoint) {
-	if !w.misdated && e.order == nil {
+	recovers := !w.misdated && e.order == nil
+	if recovers {
 		w.step(func() { w.recoverAt(e) })
-		return
 	}
 	for _, d := range w.entries {
-		if d.endpoint == e && d.progress() == "fail" {
+		if d.endpoint == e && d.progress() == "fail" && (!recovers || d.isWithdrawn()) {
 			w.step(func() { w.resendTo(d.message, e) })
 		}
 	}

@@ -42,6 +42,10 @@ func TestPayloadFilterSelectsForEveryListAndJob(t *testing.T) {
 			v1.Read("/v1/deliveries?" + wrongQuery).Count(4)
 			s.restart()
 			v1.Read("/v1/deliveries?" + wrongQuery).Count(4)
+			other, otherEndpoint, _ := svixuser.Subscribe(s.newAccount(), 200)
+			other.Post("/msg", `{"eventType":"a","payload":{"email":"jane@example.com"}}`).Is(202)
+			otherEndpoint.AwaitAttempts(1)
+			v1.Admin().Read("/v1/deliveries?account_id=all&" + wrongQuery).Count(5)
 			v1.Read("/v1/deliveries?status=queued&" + wrongQuery).Count(2)
 			v1.Read("/v1/deliveries?payload=nobody").Count(0).Has(`{"next_cursor":null}`)
 
@@ -120,4 +124,25 @@ func TestPayloadSearchIsBoundedAndAJobReadsAll(t *testing.T) {
 	v1.Read("/v1/deliveries?" + wrongQuery + "&cursor=" + first.Text("next_cursor")).Count(1).Has(`{"next_cursor":null}`)
 	v1.Post("/v1/deliveries/cancel", `{"filter":%s,"dry_run":true}`, wrongFilter).Has(`{"matched":1}`)
 	awaitJob(v1, v1.Post("/v1/deliveries/cancel", `{"filter":%s}`, wrongFilter)).Has(`{"matched":1,"done":1}`)
+}
+
+func TestRecoveryLeavesOutWhatWasCanceled(t *testing.T) {
+	s, _ := serve(t, svixuser.Retries("10h"))
+	org := s.newAccount()
+	v1 := org.Root()
+	app, ep, _ := svixuser.Subscribe(org, 500)
+	wrong := app.Child("/msg", app.Post("/msg", `{"eventType":"a","payload":{"email":"jane@example.com"}}`).Is(202).Text("id"))
+	app.Send("a")
+	ep.AwaitAttempts(2)
+	awaitJob(v1, v1.Post("/v1/deliveries/cancel", `{"filter":%s}`, wrongFilter)).Has(`{"done":1}`)
+	s.countTask(ep, "/recover", "").Has(`{"count":1}`)
+	s.countTask(ep, "/bulk-replay", `,"status":2`).Has(`{"count":1}`)
+	wrong.Resend(ep)
+	wrong.AwaitAttempts(3)
+	s.countTask(ep, "/recover", "").Has(`{"count":2}`)
+}
+
+func TestFilterRefusesAWildcard(t *testing.T) {
+	s, _ := serve(t)
+	s.newAccount().Root().Post("/v1/deliveries/cancel", `{"filter":{"event_type":"order.*"}}`).Is(400).Mentions("only a subscription")
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/engine/internal/objects/vault"
 	"github.com/harepost/harepost/engine/state"
 )
 
@@ -14,9 +15,10 @@ import (
 // would show, so a body that is dropped, erased or redacted never matches.
 type payloadFilter struct {
 	*Reader
-	state *state.State
-	now   time.Time
-	text  TextFinder
+	state    *state.State
+	payloads *state.HistoryPayloads
+	now      time.Time
+	text     TextFinder
 
 	// The deliveries of a message are adjacent, and share its payload.
 	message     delivery.ID
@@ -51,7 +53,11 @@ func (p *payloadFilter) matchesMessage(d *delivery.Delivery, found *state.Stored
 	if d.Message.ID == p.message && found.Status.Final() == p.wasFinished {
 		return p.hadText, 0, nil
 	}
-	content, err := p.Payload(p.state, found, &delivery.Record{Account: d.Account, Message: d.Message}, p.now)
+	var content vault.Content
+	stored, isSealed, err := found.Payload(p.payloads.Payload, &delivery.Record{Account: d.Account, Message: d.Message}, p.now)
+	if err == nil {
+		content, err = p.vault.OpenPayload(account.ID(d.Account), d.Message.ID, stored, isSealed)
+	}
 	if err != nil && !errors.Is(err, fanout.ErrPayloadGone) {
 		return false, 0, err
 	}

@@ -191,7 +191,11 @@ func (r *Reader) ListWith(o state.ListOptions, a account.ID, f *delivery.Filter,
 	}
 	defer r.core.EndRead()
 	if f.Payload != "" {
-		p := &payloadFilter{Reader: r, state: st, now: r.core.Now(), text: NewTextFinder(f.Payload), isDeleted: make(map[fanout.ID]bool)}
+		p := &payloadFilter{
+			Reader: r, state: st, payloads: st.History().Payloads(), now: r.core.Now(),
+			text: NewTextFinder(f.Payload), isDeleted: make(map[fanout.ID]bool),
+		}
+		defer p.payloads.Close() // each read has returned its error
 		o.MatchPayload = p.matches
 	}
 	page, err := st.ListWith(o, a, f, after, limit)

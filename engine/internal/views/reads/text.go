@@ -2,6 +2,7 @@ package reads
 
 import (
 	"bytes"
+	"encoding/binary"
 	"encoding/hex"
 	"slices"
 	"strings"
@@ -87,9 +88,16 @@ func appendTokens(dst, text []byte, inString bool) []byte {
 
 // toLower changes the ASCII letters of b in place.
 func toLower(b []byte) []byte {
-	for i, c := range b {
+	const each, high = 0x0101010101010101, 0x8080808080808080
+	rest := b
+	for ; len(rest) >= 8; rest = rest[8:] { // the sums carry into the high bit of each byte from A on, and after Z
+		word := binary.LittleEndian.Uint64(rest)
+		isUpper := ((word&^high + (0x80-'A')*each) ^ (word&^high + (0x7f-'Z')*each)) &^ word & high
+		binary.LittleEndian.PutUint64(rest, word|isUpper>>2)
+	}
+	for i, c := range rest {
 		if c-'A' <= 'Z'-'A' {
-			b[i] = c + 'a' - 'A'
+			rest[i] = c + 'a' - 'A'
 		}
 	}
 	return b

@@ -1,6 +1,7 @@
 package reads
 
 import (
+	"bytes"
 	"encoding/json"
 	"testing"
 	"unicode/utf8"
@@ -52,4 +53,16 @@ func FuzzTextFinderFindsWhatJSONEncodes(f *testing.F) {
 			t.Errorf("%q is not found in itself or in %s", text, payload)
 		}
 	})
+}
+
+func TestToLowerChangesOnlyASCIILetters(t *testing.T) {
+	for i := range 256 {
+		c, want := byte(i), byte(i)
+		if 'A' <= c && c <= 'Z' {
+			want += 'a' - 'A'
+		}
+		if got := toLower(bytes.Repeat([]byte{c}, 9)); !bytes.Equal(got, bytes.Repeat([]byte{want}, 9)) {
+			t.Errorf("%#x becomes %x", c, got)
+		}
+	}
 }

@@ -22,6 +22,9 @@ type Selector struct {
 	Now      time.Time
 	After    delivery.ID // zero, or the position that the previous call of Select returned
 	Limit    int
+
+	// WasReplayed reports whether a message's canceled delivery has been queued again since.
+	WasReplayed func(message delivery.ID) (bool, error)
 }
 
 // Select returns messages, oldest first, and the position after them, which is zero at the end. It
@@ -77,7 +80,7 @@ func (sel *Selector) rule() (search, func(*view, hit) (delivery.ID, bool)) {
 		q.Filter.Status = new(fanout.Fail)
 		period := between(sel.Since, sel.Until)
 		return q.search(keys.SpaceAttemptIndex, sel.Endpoint, attemptClasses(&q.Filter)), func(v *view, h hit) (delivery.ID, bool) {
-			return h.message, v.startsFailures(h, sel.Endpoint, period) && !v.isTest(h.message)
+			return h.message, v.startsFailures(h, sel.Endpoint, period) && !v.isTest(h.message) && !sel.isWithdrawn(v, h.message)
 		}
 	case fanout.Missing, fanout.Missed:
 		q.Filter.EventTypes = sel.Receiver.ExactTypes()
@@ -128,6 +131,18 @@ func (sel *Selector) hasEndedUndelivered(v *view, message delivery.ID) (ended bo
 		ended = sel.isEarlier(at.ID.Time()) && (at.showsFailure() || at.errorText() == fanout.NotSentToDisabled)
 	}
 	return ended && !v.in(keys.SpaceHold).find(inSpace(keys.SpaceHold, prefix))
+}
+
+// isWithdrawn reports whether a user has canceled a message's delivery, which a recovery must not undo.
+func (sel *Selector) isWithdrawn(v *view, message delivery.ID) bool {
+	c := v.in(keys.SpaceAttempt)
+	for range c.under(endpointPrefix(keys.SpaceAttempt, v.account, message, sel.Endpoint)) {
+		if at := c.attempt(); at.errorText() == fanout.CanceledOnRequest {
+			wasReplayed, err := sel.WasReplayed(message)
+			return v.check(message[:], err) && !wasReplayed
+		}
+	}
+	return false
 }
 
 // isTest reports whether a message is a test event.

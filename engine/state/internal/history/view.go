@@ -32,6 +32,11 @@ type view struct {
 func (r Reader) read(a account.ID, fn func(*view)) error {
 	v := view{reader: r, account: a}
 	fn(&v)
+	return v.close()
+}
+
+// close closes the cursors, and returns the view's error.
+func (v *view) close() error {
 	for _, c := range v.cursors {
 		if c.it != nil {
 			v.err = errors.Join(v.err, c.it.Close())
