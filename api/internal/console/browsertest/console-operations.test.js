@@ -106,7 +106,9 @@ test("the overview counts the deliveries of the chosen account", async (t) => {
     await page.getByRole("img", { name: `Deliveries per ${unit}` }).waitFor();
     await screenshot(page, `console-overview-${buckets}`);
     await page.getByText("Show the charts as a table").click();
-    await seeRows(page, `Figures by ${unit}`, buckets);
+    const counted = rows(page, `Figures by ${unit}`);
+    await counted.first().waitFor();
+    assert(await counted.count() < buckets / 2, "the time before the server's start has no rows");
   }
   await follow(link(page, "Deliveries"));
   await seeRows(page, "Deliveries", 6);
