@@ -176,11 +176,14 @@ func TestUnfinishedFilterHoldsWhateverHappensBeforeTheAttempt(t *testing.T) {
 			s.wantMiss(miss, ep)
 			s.changeEndpoint(ep, func(ep *fanout.Endpoint) { ep.Disabled = false })
 		}, []int{1}},
-		"the deliveries are canceled": {func(s *shop, _ fanout.ID, _ *postbox, _ fanout.ID) {
+		"the deliveries are canceled and replayed": {func(s *shop, ep fanout.ID, _ *postbox, _ fanout.ID) {
 			_, err := s.e.Jobs().Start(s.t.Context(), s.a, JobCancel, Filter{}, 0)
 			s.check(err)
 			s.awaitJobs()
 			s.drain()
+			s.setPaused(ep, false)
+			s.startTask(fanout.Attempted, ep) // a recovery leaves them out
+			s.awaitJobs()
 		}, []int{1}},
 	} {
 		t.Run(name, func(t *testing.T) {

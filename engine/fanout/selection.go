@@ -31,6 +31,7 @@ type SelectionKind uint8
 // The kinds. Their numbers are part of the stored format.
 const (
 	// Failed selects the messages that have a failed attempt in the period, and never arrived.
+	// It leaves out test events, and the deliveries that a user has canceled.
 	Failed SelectionKind = 1
 
 	// Missing selects the subscribed messages of the period that have no delivery to the endpoint.
