@@ -76,7 +76,7 @@ test("the portal offers only what the token's capabilities allow", async (t) => 
       offered.push(...await actions());
       if (access.readOnly && name === "Settings") await checkView(page, "portal-read-only");
     }
-    assert.deepEqual(new Set(offered), new Set([...want, "Apply", "Pause updates", "Copy code"]));
+    assert.deepEqual(new Set(offered), new Set([...want, "Apply", "Pause updates", "Copy code", "Last hour", "Last 24 hours", "Last 7 days"]));
   }
 });
 
@@ -175,7 +175,7 @@ test("the operator's logo, mode and colours apply, and any colour stays readable
   const page = await open(t, "?darkMode=true&primaryColorLight=000&primaryColorDark=%230f766e");
   await follow(page, url);
   await page.reload();
-  const style = await page.locator(".primary").evaluate((element) => {
+  const style = await page.locator(".primary").first().evaluate((element) => {
     const { backgroundColor, colorScheme } = getComputedStyle(element);
     return [backgroundColor, colorScheme];
   });
