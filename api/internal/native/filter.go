@@ -131,7 +131,7 @@ func (f *filter) warnIfEmpty(w *jsondec.Warnings) {
 
 var errNoPayloadFilter = &problem.Problem{
 	Status:  fasthttp.StatusForbidden,
-	Message: errNoPayloads.Message,
+	Message: "this key is barred from payloads",
 	Detail:  "leave out the filter payload, or use a key that may read them",
 }
 
