@@ -1,7 +1,6 @@
 package engine
 
 import (
-	"errors"
 	"slices"
 	"sync/atomic"
 	"testing"
@@ -10,22 +9,31 @@ import (
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/fanout"
-	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/transport"
 )
 
-// noControls is a Log that refuses to cancel deliveries, as if a million others came first.
-type noControls struct{ core.Log }
+// A holdingLog is a single node's log that can refuse to cancel deliveries, as if a million others came first.
+type holdingLog struct {
+	panickingLog
+	holds atomic.Bool // until a restart
+}
 
-func (l noControls) AppendBatch(term uint64, batch []Proposal) error {
-	if kind, _, _ := command.Parse(batch[0].Cmd); kind == command.KindControl {
-		return errors.New("not yet")
+func (l *holdingLog) OpenLog(o LogOptions) (Log, error) {
+	l.holds.Store(false)
+	_, err := l.panickingLog.OpenLog(o)
+	return l, err
+}
+
+func (l *holdingLog) AppendBatch(term uint64, batch []Proposal) error {
+	if kind, _, _ := command.Parse(batch[0].Cmd); kind == command.KindControl && l.holds.Load() {
+		return errRefusedByTest
 	}
 	return l.Log.AppendBatch(term, batch)
 }
 
 func TestDeletedEndpointsMessagesShowAsEndedBeforeTheyAreCanceled(t *testing.T) {
-	withClinic(t, nil, func(c *clinic) {
+	log := new(holdingLog)
+	withClinic(t, func(o *Options) { o.Replica = log }, func(c *clinic) {
 		c.reply("/", replyUnavailable)
 		target, ctx := targetOf(c.t, clinicHost+"/"), c.t.Context()
 		ep := c.addEndpoint(fanout.Endpoint{Target: target})
@@ -34,7 +42,7 @@ func TestDeletedEndpointsMessagesShowAsEndedBeforeTheyAreCanceled(t *testing.T) 
 		c.setPaused(ep, true)
 		queued := c.create(`{}`)
 		c.send("/", 1, nil)
-		c.e.core.Log = noControls{c.e.core.Log}
+		log.holds.Store(true)
 		c.check(c.e.Catalog().DeleteEndpoint(ctx, c.a, c.app, fanout.EndpointPrefix.Format(ep)))
 
 		check := func(stored int64) {
@@ -77,19 +85,19 @@ func TestDeletedEndpointsMessagesShowAsEndedBeforeTheyAreCanceled(t *testing.T) 
 }
 
 func TestAttemptThatMeetsItsCancellationLeavesOneReason(t *testing.T) {
-	withClinic(t, nil, func(c *clinic) {
+	log := new(holdingLog)
+	withClinic(t, func(o *Options) { o.Replica = log }, func(c *clinic) {
 		c.reply("/", replyUnavailable)
 		ep := c.addEndpoint(fanout.Endpoint{Target: targetOf(c.t, clinicHost+"/")})
 		msg := c.create(`{}`)
 		letPass(time.Second)
-		log := c.e.core.Log
-		c.e.core.Log = noControls{log}
+		log.holds.Store(true)
 		c.check(c.e.Catalog().DeleteEndpoint(c.t.Context(), c.a, c.app, fanout.EndpointPrefix.Format(ep)))
 		letPass(time.Second)
 
 		// The cancellation is first in the log, but the retry starts before it is applied.
 		unblock := blockApplier(c.t, c.e, command.AppendTrim(nil, &command.Trim{}))
-		c.e.core.Log = log
+		log.holds.Store(false)
 		letPass(2 * time.Hour)
 		unblock()
 		letPass(time.Second)
