@@ -29,7 +29,7 @@ func TestChangeContinuesUnderTheNextLeader(t *testing.T) {
 	const old = "http://127.0.0.1:9999/"
 	leader := c.leader()
 	api := c.others(leader)[0].at(c.key)
-	api.call(t, "POST", "/v1/queues", `{"name":"q","paused":true}`).want(http.StatusCreated)
+	api.call(t, "POST", "/v1/queues", `{"name":"q","paused":true}`).wantCreated()
 	for i := range 30 {
 		want = append(want, fmt.Sprint(i))
 		api.call(t, "POST", "/v1/send", sendBody(old, fmt.Sprintf(`"queue":"q","body":"%d"`, i))).want(http.StatusAccepted)

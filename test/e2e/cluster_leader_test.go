@@ -61,7 +61,7 @@ func TestPausedLeaderRespondsWithNothingStale(t *testing.T) {
 		for range 5 {
 			ids = append(ids, leader.at(c.key).queue(t, target, `"body":"new"`))
 		}
-		leader.at(c.key).call(t, "POST", "/v1/domains", fmt.Sprintf(`{"domain":"d%d.example.com"}`, round)).want(http.StatusCreated)
+		leader.at(c.key).call(t, "POST", "/v1/domains", fmt.Sprintf(`{"domain":"d%d.example.com"}`, round)).wantCreated()
 		for _, id := range append(due, ids...) {
 			leader.at(c.key).final(t, id)
 		}

@@ -54,7 +54,7 @@ func TestLeaderKilledAtTheDueSecondLeavesOneRunOfEachSchedule(t *testing.T) {
 	api := c.others(leader)[0].at(c.key)
 	race(schedules, func(i int) {
 		send := sendBody(target, fmt.Sprintf(`"body":"%0*d"`, bodyBytes, i))
-		api.call(t, "PUT", fmt.Sprint("/v1/schedules/s", i), `{"cron":"0 0 29 2 */7","send":`+send+`}`).want(http.StatusCreated)
+		api.call(t, "PUT", fmt.Sprint("/v1/schedules/s", i), `{"cron":"0 0 29 2 */7","send":`+send+`}`).wantCreated()
 	})
 	var due time.Time
 	for try, inTime := 0, false; !inTime; try++ { // on a stalled machine, a change can come after the due second

@@ -35,7 +35,7 @@ func TestEveryNodeRespondsForCluster(t *testing.T) {
 			key := made["api_key"].(string)
 			id := made["account_id"].(string)
 			second := other.at(key).call(t, "POST", "/v1/keys", `{}`).want(http.StatusCreated)
-			n.at(second["api_key"].(string)).call(t, "POST", "/v1/domains", `{"domain":"example.com"}`).want(http.StatusCreated)
+			n.at(second["api_key"].(string)).call(t, "POST", "/v1/domains", `{"domain":"example.com"}`).wantCreated()
 			other.at(key).call(t, "GET", "/v1/domains/example.com", "").want(http.StatusOK)
 			n.at(key).call(t, "DELETE", "/v1/domains/example.com", "")
 			if got := other.at(key).call(t, "GET", "/v1/domains/example.com", "").status; got != http.StatusNotFound {

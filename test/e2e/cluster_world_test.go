@@ -168,8 +168,9 @@ type retryTransport struct{ http.RoundTripper }
 
 // RoundTrip implements http.RoundTripper.
 func (r retryTransport) RoundTrip(req *http.Request) (resp *http.Response, err error) {
-	began := time.Now()
+	began, requests := time.Now(), 0
 	err = harness.Poll(req.Context(), 20*time.Millisecond, func() (bool, error) {
+		requests++
 		resp, err = r.RoundTripper.RoundTrip(req)
 		if err != nil || resp.StatusCode != http.StatusServiceUnavailable || time.Since(began) > cmdtest.Timeout {
 			return true, err
@@ -185,5 +186,20 @@ func (r retryTransport) RoundTrip(req *http.Request) (resp *http.Response, err e
 	if err != nil {
 		return nil, err
 	}
+	if requests > 1 {
+		resp.Header.Set(repeatedHeader, "true")
+	}
 	return resp, nil
+}
+
+// repeatedHeader marks the response to a request that retryTransport has repeated.
+const repeatedHeader = "Test-Repeated"
+
+// wantCreated checks the response to a request that creates an object with a given name. A repeated
+// request may find the object, because a leader that responds with 503 may still have committed it.
+func (r reply) wantCreated() {
+	r.t.Helper()
+	if r.header.Get(repeatedHeader) == "" || r.status != http.StatusOK && r.status != http.StatusConflict {
+		r.want(http.StatusCreated)
+	}
 }

@@ -85,7 +85,7 @@ func TestSchedulesFollowTheZoneRulesOfTheLeader(t *testing.T) {
 
 	month := time.Now().UTC().AddDate(0, 6, 0).Month()
 	older.at(c.key).call(t, "PUT", "/v1/schedules/s", fmt.Sprintf(`{"cron":"0 9 1 %d *","timezone":"America/Vancouver","send":%s}`,
-		month, sendBody(startReceiver(t, nil).URL(), ""))).want(http.StatusCreated)
+		month, sendBody(startReceiver(t, nil).URL(), ""))).wantCreated()
 	for leader, want := range map[*serverProcess]string{newer: "-01T14:00:00Z", older: "-01T16:00:00Z"} {
 		until(t, "the next run is at "+want, func() (bool, string) {
 			if c.leader() != leader {
