@@ -25,8 +25,8 @@ const (
 	minExamined      = 128
 )
 
-// maxSearchedBytes ends a page that searches bodies. The body that crosses it is still searched.
-const maxSearchedBytes = 8 << 20
+// MaxSearchedBytes ends a page that searches bodies. The body that crosses it is still searched.
+const MaxSearchedBytes = 8 << 20
 
 // List reads a page of the deliveries of an account, or of account.All, newest first. It starts
 // after the given id, or at the newest delivery if after is zero. It examines a bounded number of
@@ -304,7 +304,7 @@ func (l *lister) addRanges(from, to []byte) error {
 // run fills the page. It looks for one extra delivery to learn whether the page is the last.
 func (l *lister) run() error {
 	for last := (delivery.ID{}); len(l.sources) > 0; l.examined++ {
-		if l.examined >= maxExamined || l.examined >= minExamined && l.bytes > maxExaminedBytes || l.searched > maxSearchedBytes {
+		if l.examined >= maxExamined || l.examined >= minExamined && l.bytes > maxExaminedBytes || l.searched > MaxSearchedBytes {
 			l.page.Next = l.upper
 			if l.ascending {
 				l.page.Next = last

@@ -233,8 +233,7 @@ var cancelReasons = map[command.Kind]string{
 }
 
 // noteCanceled reports that a delivery was canceled. Its reason becomes a failed attempt, so that
-// the lists show it and a recovery finds it. No command reads that text, so nodes of different
-// releases may word it differently.
+// the lists show it. No command reads that text, so nodes of different releases may word it differently.
 func (mw *messageWriter) noteCanceled(b *writeBatch, w *delivery.Row, from origin) error {
 	d, err := mw.describeRow(w, from)
 	if d == nil {

@@ -241,7 +241,7 @@ func (s *Service) Get(a account.ID, id job.ID) (job.Job, error) {
 	return j, err
 }
 
-// complete turns a stored job into the one that users see.
+// complete adds the figures that are not stored with a job, and decrypts its filter.
 func (s *Service) complete(j *job.Job) (err error) {
 	s.noteThrottle(j)
 	s.noteAttempts(j)
