@@ -2,17 +2,18 @@ package seal
 
 import (
 	"crypto/cipher"
-	"crypto/hkdf"
 	"crypto/hmac"
 	"crypto/sha256"
 	"encoding/base64"
 	"fmt"
+	"hash"
 	"strings"
+	"sync"
 )
 
 // A Box encrypts and decrypts with the data key of one account. It is safe for concurrent use.
 type Box struct {
-	data []byte
+	macs sync.Pool // of hash.Hash: HMACs with the data key
 	text cipher.AEAD
 	hash []byte
 }
@@ -38,37 +39,31 @@ const (
 	forHash     = "harepost hash"
 )
 
-func newBox(data []byte) (*Box, error) {
-	b := &Box{data: data}
-	text, err := b.derive(forText)
-	if err != nil {
-		return nil, err
-	}
-	if b.text, err = newAEAD(text); err != nil {
-		return nil, err
-	}
-	b.hash, err = b.derive(forHash)
+func newBox(data []byte) (_ *Box, err error) {
+	b := new(Box)
+	b.macs.New = func() any { return hmac.New(sha256.New, data) }
+	b.hash = b.derive(forHash)
+	b.text, err = newAEAD(b.derive(forText))
 	return b, err
 }
 
-func (b *Box) derive(purpose string) ([]byte, error) {
-	key, err := hkdf.Expand(sha256.New, b.data, purpose, keyBytes)
-	if err != nil {
-		return nil, fmt.Errorf("seal: derive a key: %w", err)
-	}
-	return key, nil
+// derive is HKDF-Expand with SHA-256 for a key of one block. Unlike crypto/hkdf, it reuses the keyed
+// HMAC, which saves a tenth of a search in encrypted payloads.
+func (b *Box) derive(purpose string) []byte {
+	mac := b.macs.Get().(hash.Hash)
+	defer b.macs.Put(mac)
+	mac.Reset()
+	buf := append(append(make([]byte, 0, 2*keyBytes), purpose...), 1)
+	mac.Write(buf)
+	return mac.Sum(buf[:0])
 }
 
 // A Delivery seals and opens the fields of one delivery.
 type Delivery struct{ aead cipher.AEAD }
 
-// Delivery derives the key of a delivery, which takes a few microseconds.
+// Delivery derives the key of a delivery, which takes a microsecond or two.
 func (b *Box) Delivery(id [16]byte) (Delivery, error) {
-	key, err := b.derive(forDelivery + string(id[:]))
-	if err != nil {
-		return Delivery{}, err
-	}
-	aead, err := newAEAD(key)
+	aead, err := newAEAD(b.derive(forDelivery + string(id[:])))
 	return Delivery{aead}, err
 }
 

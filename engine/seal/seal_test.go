@@ -2,7 +2,9 @@ package seal
 
 import (
 	"bytes"
+	"crypto/hkdf"
 	"crypto/rand"
+	"crypto/sha256"
 	"encoding/base64"
 	"errors"
 	"fmt"
@@ -11,6 +13,8 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+
+	"github.com/harepost/harepost/test/must"
 )
 
 func keyLine(t *testing.T, id string) string {
@@ -203,5 +207,18 @@ func TestKeyFiles(t *testing.T) {
 	}
 	if _, err := OpenKeyring(filepath.Dir(path)); err == nil || !strings.Contains(err.Error(), "is a directory") || strings.Contains(err.Error(), "chmod") {
 		t.Errorf("a directory: %v", err)
+	}
+}
+
+func TestDerivedKeysAreThoseOfHKDF(t *testing.T) {
+	data := bytes.Repeat([]byte{7}, keyBytes)
+	b, err := newBox(data)
+	must.NoError(t, err)
+	for _, purpose := range []string{forText, forDelivery + "0123456789abcdef", forHash, strings.Repeat("long", 50)} {
+		want, err := hkdf.Expand(sha256.New, data, purpose, keyBytes)
+		must.NoError(t, err)
+		if got := b.derive(purpose); !bytes.Equal(got, want) {
+			t.Errorf("%q: %x, want %x", purpose, got, want)
+		}
 	}
 }
