@@ -219,3 +219,6 @@ func DamagedFile(err error) (name string, ok bool) { return pebbledb.DamagedFile
 
 // Metrics returns Pebble's metrics.
 func (s *State) Metrics() *pebble.Metrics { return s.db.Metrics() }
+
+// LendCache shrinks the block cache by a number of bytes, but at most by half. It replaces the last loan.
+func (s *State) LendCache(bytes int64) { s.db.LendCache(bytes) }

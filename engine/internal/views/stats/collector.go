@@ -2,6 +2,7 @@ package stats
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"time"
 
@@ -27,6 +28,8 @@ type Collector struct {
 	fs   vfs.FS
 	dir  string
 
+	budgetBytes int64 // the server's memory budget, or 0
+
 	// The applier takes mu once for each commit. Other goroutines hold it for one series at a time.
 	mu        sync.Mutex
 	series    map[account.ID]*series
@@ -39,13 +42,15 @@ type Collector struct {
 	dirty     bool      // changed since the last save
 }
 
-// New returns an empty Collector that keeps its file in dir.
-func New(c *core.Core, fs vfs.FS, dir string) *Collector {
+// New returns an empty Collector that keeps its file in dir. budgetBytes is the server's memory budget, or 0.
+func New(c *core.Core, fs vfs.FS, dir string, budgetBytes int64) *Collector {
 	now := c.Timestamp()
-	return &Collector{
-		core: c, fs: fs, dir: dir, since: now, started: now,
-		series: make(map[account.ID]*series), lanes: make(map[account.ID]*laneResults), receivers: newReceiverTable(now, c.TrustedNow),
+	collector := &Collector{
+		core: c, fs: fs, dir: dir, budgetBytes: budgetBytes, since: now, started: now,
+		series: make(map[account.ID]*series), lanes: make(map[account.ID]*laneResults),
 	}
+	collector.receivers = collector.newReceiverTable(now)
+	return collector
 }
 
 // locked calls fn under mu. The server survives a panic of the statistics, so nothing may unlock
@@ -159,14 +164,14 @@ func (c *Collector) MarkGap() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.since, c.dirty = c.core.Timestamp(), true
-	c.receivers = newReceiverTable(c.since, c.core.TrustedNow) // a receiver shows nothing from before a gap
+	c.receivers = c.newReceiverTable(c.since) // a receiver shows nothing from before a gap
 }
 
 // Task returns the task that samples and saves the statistics.
 func (c *Collector) Task() runner.Task {
 	return runner.Task{Name: "statistics", Every: saveInterval, Step: runner.Periodic(func(context.Context) error {
 		c.samplePending()
-		return c.Save()
+		return errors.Join(c.Save(), c.borrowMemory())
 	})}
 }
 

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"testing"
+	"testing/synctest"
 	"time"
 	"unsafe"
 
@@ -389,4 +390,54 @@ func BenchmarkCountReceivers(b *testing.B) {
 			}
 		})
 	}
+}
+
+func TestReceiversTakeTheirMemoryFromASmallBudgetOnly(t *testing.T) {
+	for _, c := range []struct {
+		budgetBytes, maxBytes int64
+		borrows               bool
+	}{{128 << 20, 4 << 20, true}, {1 << 30, 32 << 20, true}, {2 << 30, 32 << 20, false}, {0, 32 << 20, false}} {
+		synctest.Test(t, func(t *testing.T) {
+			f := newTraffic(t)
+			f.Collector = New(f.core, f.fs, f.dir, c.budgetBytes)
+			for destination := range uint64(100_000) {
+				f.send(1 + destination)
+			}
+			if used := int64(f.receivers.totalBytes()); used > c.maxBytes || used < c.maxBytes*9/10 {
+				t.Errorf("budget %d: the receivers use %d bytes, want nearly %d", c.budgetBytes, used, c.maxBytes)
+			}
+			f.outgrowBlockCache(t)
+			before := f.fillBlockCache(t)
+			must.NoError(t, f.borrowMemory())
+			once := f.fillBlockCache(t)
+			must.NoError(t, f.borrowMemory())
+			twice := f.fillBlockCache(t)
+			if once < before*3/4 != c.borrows || twice < once*3/4 {
+				t.Errorf("budget %d: the cache has %d bytes, then %d, then %d", c.budgetBytes, before, once, twice)
+			}
+		})
+	}
+}
+
+// outgrowBlockCache stores more records than the block cache holds.
+func (f *traffic) outgrowBlockCache(t *testing.T) {
+	for i := range 1500 {
+		r := command.Records{Account: f.account}
+		r.Put(record.App.Key(fanout.ID{byte(i), byte(i >> 8)}), make([]byte, 1000))
+		coretest.Commit(t, f.core, command.AppendRecords(nil, &r))
+	}
+	must.NoError(t, f.core.Read((*state.State).Flush))
+}
+
+// fillBlockCache reads those records, and returns the size of the block cache. It first waits for
+// the compactions, which remove blocks from the cache.
+func (f *traffic) fillBlockCache(t *testing.T) (size int64) {
+	synctest.Wait()
+	must.NoError(t, f.core.Read(func(st *state.State) error {
+		lower, upper := record.App.Range()
+		err := st.Records().Scan(f.account, lower, upper, false, func(_, _ []byte) (bool, error) { return true, nil })
+		size = st.Metrics().BlockCache.Size
+		return err
+	}))
+	return size
 }

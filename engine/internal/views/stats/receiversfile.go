@@ -50,7 +50,7 @@ func (c *Collector) decodeReceivers(b []byte) error {
 		return r.Err()
 	}
 	slices.SortStableFunc(saved, func(x, y *receiver) int { return cmp.Compare(x.lastAt, y.lastAt) })
-	t := newReceiverTable(time.UnixMilli(int64(binary.BigEndian.Uint64(b[sinceAt:]))), c.core.TrustedNow)
+	t := c.newReceiverTable(time.UnixMilli(int64(binary.BigEndian.Uint64(b[sinceAt:]))))
 	for _, s := range saved {
 		if repeated := t.byKey[s.key]; repeated != nil {
 			t.remove(repeated)

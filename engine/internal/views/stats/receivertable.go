@@ -1,10 +1,18 @@
 package stats
 
-import "time"
+import (
+	"time"
+
+	"github.com/harepost/harepost/engine/state"
+)
 
 const (
 	// maxReceiversBytes bounds the memory of all receivers.
 	maxReceiversBytes = 32 << 20
+
+	// A memory budget up to smallBudgetBytes has no memory to spare beside a large backlog. The receivers
+	// get their bytes in proportion to it, and take them from the block cache.
+	smallBudgetBytes = 1 << 30
 
 	receiverBytes = 384 // the size of a receiver
 	mapSlotBytes  = 96  // a receiver's share of the map; 86 were measured after many drops
@@ -26,11 +34,33 @@ type receiverTable struct {
 	trustedNow func() time.Time
 }
 
-func newReceiverTable(since time.Time, trustedNow func() time.Time) *receiverTable {
-	t := &receiverTable{byKey: make(map[ReceiverKey]*receiver), maxBytes: maxReceiversBytes, since: since.UnixMilli(), trustedNow: trustedNow}
+func (c *Collector) newReceiverTable(since time.Time) *receiverTable {
+	t := &receiverTable{byKey: make(map[ReceiverKey]*receiver), maxBytes: maxReceiversBytes, since: since.UnixMilli(), trustedNow: c.core.TrustedNow}
+	if c.hasSmallBudget() {
+		t.maxBytes = int(c.budgetBytes / (smallBudgetBytes / maxReceiversBytes))
+	}
 	t.ring.newer, t.ring.older = &t.ring, &t.ring
 	return t
 }
+
+func (c *Collector) hasSmallBudget() bool {
+	return c.budgetBytes > 0 && c.budgetBytes <= smallBudgetBytes
+}
+
+// borrowMemory takes the receivers' present size from the block cache, if the budget is small.
+func (c *Collector) borrowMemory() error {
+	if !c.hasSmallBudget() {
+		return nil
+	}
+	var bytes int
+	c.locked(func() { bytes = c.receivers.totalBytes() })
+	return c.core.Read(func(st *state.State) error {
+		st.LendCache(int64(bytes))
+		return nil
+	})
+}
+
+func (t *receiverTable) totalBytes() int { return t.usedBytes + t.mapSlots*mapSlotBytes }
 
 // add adds an empty receiver as the most recently used. Its key must not be in the table.
 func (t *receiverTable) add(key ReceiverKey) *receiver {
@@ -77,7 +107,7 @@ func (t *receiverTable) setEarlier(r *receiver, encoded []byte) {
 
 // trim drops the least recently used receivers until the rest fits. It keeps the most recently used.
 func (t *receiverTable) trim() {
-	for t.usedBytes+t.mapSlots*mapSlotBytes > t.maxBytes && len(t.byKey) > 1 {
+	for t.totalBytes() > t.maxBytes && len(t.byKey) > 1 {
 		oldest := t.ring.newer
 		if oldest.lastAt >= t.since { // an event from a wrong clock must not move since into the future
 			t.since = max(t.since, min(oldest.lastAt+1, t.trustedNow().UnixMilli()))

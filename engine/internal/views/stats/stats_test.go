@@ -18,10 +18,10 @@ import (
 	"github.com/harepost/harepost/internal/panics"
 )
 
-func newCollector(t testing.TB) *Collector { return New(coretest.New(t), vfs.NewMem(), "stats") }
+func newCollector(t testing.TB) *Collector { return New(coretest.New(t), vfs.NewMem(), "stats", 0) }
 
 func reopen(c *Collector) *Collector {
-	c = New(c.core, c.fs, c.dir)
+	c = New(c.core, c.fs, c.dir, c.budgetBytes)
 	c.Load()
 	return c
 }
