@@ -112,6 +112,7 @@ func (s *lateScan) judgeAll() error {
 	explained := s.explainedLanes()
 	watches, all := make(map[state.Lane]*lateWatch), make(map[account.ID]map[state.Lane]*Late)
 	for l, t := range s.tallies {
+		delete(s.tallies, l) // its memory is needed for the warnings, and this loop can take minutes
 		if t.owner.isGone || s.isStopped(l) {
 			continue
 		}
