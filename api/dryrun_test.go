@@ -46,6 +46,7 @@ func TestDryRunChangesNothingAtAnyRoute(t *testing.T) {
 		m := newMatrixRun(t, matrixRow{name: "full key", home: "shop"}, false)
 		operator, _ := m.credential("admin token naming the shop")
 		routes := &testServer{Server: m.server, t: t}
+		time.Sleep(20 * time.Second) // past the messages' first retries, whose jitter can put them into any part of a second
 		entries, tried := m.logEntries(), 0
 		for _, r := range withMirror(requests) {
 			flags, who := routes.routeOf(r).Flags, m.caller
