@@ -192,6 +192,9 @@ func BenchmarkListOfAllAccounts(b *testing.B) {
 }
 
 func TestListByKeyDecodesNoOtherRows(t *testing.T) {
+	if raceEnabled {
+		t.Skip("with the race detector, one of Pebble's iterators in ten copies every row")
+	}
 	w := newListWorld(t, 1)
 	for range 1000 {
 		w.message(1, 1, "a", delivery.Delivered, 0)
