@@ -170,7 +170,7 @@ func TestHelpListsValidStatuses(t *testing.T) {
 			t.Errorf("%q: want %q in\n%s", args, want, help)
 		}
 	}
-	f("queued, retrying, delivered, rejected, dead_letter, canceled", "deliveries", "list")
+	f("queued, retrying, delivered, rejected, dead_letter, canceled; pending for queued and retrying, or dead for rejected and dead_letter", "deliveries", "list")
 	f("queued, retrying", "deliveries", "cancel")
 	f("dead_letter, rejected", "dead-letters", "list")
 	f("dead_letter, rejected", "dead-letters", "replay")

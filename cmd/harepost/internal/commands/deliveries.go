@@ -262,7 +262,7 @@ func printAttempts(w io.Writer, p terminal.Painter, indent string, d client.Deli
 
 type deliveriesListCmd struct {
 	remote.AccountFlags    `embed:""`
-	listFlags              `embed:"" set:"statuses=queued, retrying, delivered, rejected, dead_letter, canceled"`
+	listFlags              `embed:"" set:"statuses=queued, retrying, delivered, rejected, dead_letter, canceled; pending for queued and retrying, or dead for rejected and dead_letter"`
 	remote.AllAccountsFlag `embed:""`
 	Follow                 bool `name:"follow" help:"Print deliveries as they are accepted and as they end, from --since or now, until Ctrl-C. With --json, one per line."`
 }
