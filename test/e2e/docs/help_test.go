@@ -33,6 +33,8 @@ func TestManualListsEveryFlag(t *testing.T) {
 	for _, e := range serveFlags(t) {
 		name, value, hasValue := strings.Cut(e.term, "=")
 		switch {
+		case !hasValue && strings.Contains(e.text, "It is on"): // the help shows no switch's default
+			value = "on"
 		case !hasValue:
 			value = "off"
 		case placeholder.MatchString(value):
