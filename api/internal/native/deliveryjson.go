@@ -34,7 +34,7 @@ type deliveryHead struct {
 	CreatedAt time.Time `json:"created_at"`
 	// When the delivery last changed
 	UpdatedAt time.Time `json:"updated_at"`
-	// The API key that made it, or its message, schedule or source; absent if no key is recorded
+	// The API key that made it, its message, its schedule or the delivery whose callback it is; absent if no key is recorded
 	KeyID string `json:"key_id,omitzero" schema:"pattern: $MakerID"`
 	ownerJSON
 	// The message that it carries; absent for a send
