@@ -273,3 +273,17 @@ test("the operator creates and revokes a token", async (t) => {
   await see(page, "No operator tokens");
   await assert.rejects(server.api("GET", "/v1/session", undefined, token), /401/);
 });
+
+test("a delivered message's delivery says where its response is", async (t) => {
+  const account = await createAccount(server);
+  const shop = await startReceiver(() => ({ body: "order 17 is booked" }));
+  await account.api("POST", "/api/v1/app", { name: "Acme", uid: "acme" });
+  await account.api("POST", "/api/v1/app/acme/endpoint", { url: shop.url });
+  const message = await account.api("POST", "/api/v1/app/acme/msg", { eventType: "order.paid", payload: {} });
+  const delivered = async () => (await account.api("GET", "/v1/deliveries?status=delivered")).data[0];
+  await until("the delivery", delivered);
+  const page = await openConsole(t, server, account.key, `/deliveries/${(await delivered()).queue_id}`);
+  await see(page, "The message's page shows the response body.");
+  await follow(link(page, message.id));
+  await see(page, "order 17 is booked");
+});

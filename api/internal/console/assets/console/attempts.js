@@ -22,7 +22,7 @@ export function deliveryTimeline(request, attempts) {
     warnings: attempt.warnings,
     status: attempt.http_status,
     headers: attempt.response_headers,
-    body: response(attempt),
+    body: response(attempt, Boolean(request.customer)),
     timing: timing && {
       ...timing,
       dnsMs: timing.dns_ms,
@@ -53,8 +53,10 @@ export function requestPane({ method, target, headers, content, body_dropped: dr
       customer && " If the endpoint has a script, the message's page shows what that sent."));
 }
 
-function response(attempt) {
+function response(attempt, isMessage) {
   if (!session.payloads) return withheld("receivers' responses");
-  if (attempt.outcome === "delivered") return h("small", {}, "Response bodies are kept for failed attempts only.");
+  if (attempt.outcome === "delivered") {
+    return h("small", {}, isMessage ? "The message's page shows the response body." : "Response bodies are kept for failed attempts only.");
+  }
   return responseBody(attempt.response_body, attempt.response_body_encoding, attempt.response_body_truncated);
 }
