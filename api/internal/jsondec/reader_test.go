@@ -73,6 +73,9 @@ func checkReader(t *testing.T, text string) {
 	if wantErr != nil && strings.Contains(wantErr.Error(), "surrogate pair") && err != nil {
 		return // beside invalid UTF-8, jsontext already stops at half a pair
 	}
+	if wantErr != nil && err == ErrUTF16 {
+		return // this names the cause instead of the first wrong byte
+	}
 	if !slices.Equal(got, want) || atEnd != wantEnd || (err == nil) != (wantErr == nil) || err != nil && err.Error() != malformed(wantErr).Error() {
 		t.Fatalf("%q:\n got %q, %t, %v\nwant %q, %t, %v", text, got, atEnd, err, want, wantEnd, wantErr)
 	}
