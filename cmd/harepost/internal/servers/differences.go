@@ -308,7 +308,10 @@ func (p *accountPlan) comparePolicy(want, has client.DefaultPolicy) {
 		client.Policy
 		AttemptsSource string `json:"attempts_source,omitempty"`
 	}
-	values := written{want.Policy, want.AttemptsSource}
+	values := written{Policy: want.Policy}
+	if has.AttemptsSource != "" { // release 0.10.0 lacks the field, and its policies always name their attempts
+		values.AttemptsSource = cmp.Or(want.AttemptsSource, "account")
+	}
 	changes := describeChanges(written{has.Policy, has.AttemptsSource}, values)
 	if changes != "" && (want.Source == "account" || has.Source == "account") {
 		p.write(true, "default policy", changes, func(ctx context.Context, a *account) error {
