@@ -28,7 +28,7 @@ func ReadPEM(name string, limit int64) ([]byte, error) {
 
 var (
 	anyMarker        = regexp.MustCompile(`(?i)^[^#]*-----\s*(BEGIN|END)\b`) // a # disables it
-	markerLine       = regexp.MustCompile(`^-----(BEGIN|END) [A-Z0-9# ]+-----[ \t]*$`)
+	markerLine       = regexp.MustCompile(`^-----(BEGIN|END) [A-Z0-9#. ]+-----[ \t]*$`)
 	certificateBlock = regexp.MustCompile(`(?m)^-----BEGIN (?:PKCS7|PKCS #7 SIGNED DATA|CMS|(?:TRUSTED |X509 )?CERTIFICATE)-----[^-]*-----END .*\n`)
 
 	errNoPEM = errors.New("has no PEM text, which has lines such as -----BEGIN CERTIFICATE-----: decode a text that is in base64, " +

@@ -97,6 +97,7 @@ func TestReadPEMFindsEveryBlock(t *testing.T) {
 		"CR":                  func(s string) string { return strings.ReplaceAll(s, "\n", "\r") },
 		"blanks at line ends": func(s string) string { return strings.ReplaceAll(s, "\n", " \t\n") },
 		"empty lines":         func(s string) string { return "\n" + strings.ReplaceAll(s, "\n", "\n\n") },
+		"after DH parameters": func(s string) string { return strings.ReplaceAll(block, "CERTIFICATE", "X9.42 DH PARAMETERS") + s },
 		"no last line end":    func(s string) string { return strings.TrimSpace(s) },
 	} {
 		for form, file := range saved(change(block + block)) {
