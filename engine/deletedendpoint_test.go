@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"runtime"
 	"slices"
 	"sync/atomic"
 	"testing"
@@ -81,6 +82,33 @@ func TestDeletedEndpointsMessagesShowAsEndedBeforeTheyAreCanceled(t *testing.T) 
 		letPass(5 * time.Second)
 		check(1)
 		c.verify()
+	})
+}
+
+// A read inside another read would wait for the snapshot, which waits for the outer read.
+func TestSnapshotsPassTheSearchForDeletedEndpoints(t *testing.T) {
+	log := new(holdingLog)
+	withClinic(t, func(o *Options) { o.Replica = log }, func(c *clinic) {
+		var endpoints []fanout.ID
+		for range 200 {
+			ep := c.addEndpoint(fanout.Endpoint{Target: targetOf(c.t, clinicHost+"/")})
+			c.setPaused(ep, true)
+			endpoints = append(endpoints, ep)
+		}
+		c.create(`{}`)
+		log.holds.Store(true)
+		for _, ep := range endpoints {
+			c.check(c.e.Catalog().DeleteEndpoint(c.t.Context(), c.a, c.app, fanout.EndpointPrefix.Format(ep)))
+		}
+		c.restart()
+		for range 10_000 {
+			c.check(c.e.core.Exclusive(func() error { return nil }))
+			runtime.Gosched()
+		}
+		letPass(time.Minute)
+		if n := c.e.state().Pending(); n != 0 {
+			c.t.Errorf("%d messages are still pending", n)
+		}
 	})
 }
 

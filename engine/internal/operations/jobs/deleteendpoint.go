@@ -84,14 +84,19 @@ func (s *Service) searchDeletedEndpoints() *work {
 		}
 		after = a // an error must not keep the search from the other accounts
 		lower, upper := record.DeletedEndpoint.Range()
-		return s.core.Now(), s.core.Read(func(st *state.State) error {
+		var waiting []deletedEndpoint
+		err = s.core.Read(func(st *state.State) error {
 			return st.Records().Scan(a, lower, upper, false, func(_, value []byte) (bool, error) {
 				ep, err := record.DeletedEndpoint.Decode(value, nil)
-				if err == nil {
-					s.EndpointDeleted(a, ep.App, ep.ID)
+				if err == nil && st.StoredAt(state.LaneOfEndpoint(a, ep.ID)) > 0 {
+					waiting = append(waiting, deletedEndpoint{a, ep.App, ep.ID})
 				}
 				return true, err
 			})
 		})
+		for _, d := range waiting {
+			s.EndpointDeleted(a, d.app, d.id) // it reads too, so it must not run inside the scan
+		}
+		return s.core.Now(), err
 	}}
 }
