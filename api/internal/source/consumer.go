@@ -217,6 +217,9 @@ func (c *consumer) pull(ctx context.Context, limit int, wait time.Duration) (mor
 	for got := 0; got < limit; {
 		m, err := c.replies.NextMsg(wait + maxSilence)
 		if errors.Is(err, nats.ErrTimeout) {
+			if wait > 0 { // NATS drops a pull without a response if a message arrives just as it expires
+				return false, nil
+			}
 			if ended, err := c.endStuckPull(ctx); ended || err != nil {
 				return got > 0, err
 			}

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -182,14 +183,12 @@ func TestServersTakeASubjectEach(t *testing.T) {
 	must.Equal(t, "the arrivals", slices.Sorted(slices.Values(in.await(t, 2))), []string{`{"part":"a"}`, `{"part":"b"}`})
 }
 
-// loseAcks forwards one connection to the broker, until its client has acknowledged a number of
-// messages. It then closes lost, and the connection.
-func (b *broker) loseAcks(after int) (address string, lost <-chan struct{}) {
+// proxy forwards one connection to the broker. edit replaces each line of the client, or ends the connection.
+func (b *broker) proxy(edit func(line string) (forwarded string, ok bool)) (address string) {
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	must.NoError(b.t, err)
 	var copying sync.WaitGroup
 	b.t.Cleanup(func() { ln.Close(); copying.Wait() })
-	losing := make(chan struct{})
 	copying.Go(func() {
 		conn, err := ln.Accept()
 		if err != nil {
@@ -204,16 +203,29 @@ func (b *broker) loseAcks(after int) (address string, lost <-chan struct{}) {
 		copying.Go(func() { _, _ = io.Copy(conn, server) })
 		for lines := bufio.NewReader(conn); err == nil; {
 			var line string
-			if line, err = lines.ReadString('\n'); strings.HasPrefix(line, "PUB $JS.ACK.") {
-				if after--; after < 0 {
-					close(losing)
-					return
-				}
+			line, err = lines.ReadString('\n')
+			forwarded, ok := edit(line)
+			if !ok {
+				return
 			}
-			_, _ = io.WriteString(server, line)
+			_, _ = io.WriteString(server, forwarded)
 		}
 	})
-	return ln.Addr().String(), losing
+	return ln.Addr().String()
+}
+
+// loseAcks forwards one connection to the broker, until its client has acknowledged a number of
+// messages. It then closes lost, and the connection.
+func (b *broker) loseAcks(after int) (address string, lost <-chan struct{}) {
+	losing := make(chan struct{})
+	return b.proxy(func(line string) (string, bool) {
+		if strings.HasPrefix(line, "PUB $JS.ACK.") {
+			if after--; after < 0 {
+				close(losing)
+			}
+		}
+		return line, after >= 0
+	}), losing
 }
 
 // A server is killed at the worst moment: it has accepted a batch, and not acknowledged all of it. It
@@ -287,5 +299,32 @@ func TestJetStreamHandsAMessageToAnOpenPull(t *testing.T) {
 		must.Equal(t, "the pulls and messages that a stop has left", consumer.CachedInfo().NumWaiting+consumer.CachedInfo().NumAckPending, 0)
 		must.NoError(t, n.Start(t.Context()))
 	}
+	b.awaitEmpty()
+}
+
+// NATS drops an open pull without a response if a message arrives just as the pull expires. The proxy
+// drops every open pull, and takes no second connection, so the source must not fail.
+func TestOpenPullThatGetsNoResponseDoesNotFailTheSource(t *testing.T) {
+	t.Parallel()
+	in, b := newInbox(t), newBroker(t, nil)
+	b.addStream()
+	var dropped atomic.Bool
+	var head string // of the pull whose body is the next line
+	proxy := b.proxy(func(line string) (string, bool) {
+		if strings.HasPrefix(line, "PUB $JS.API.CONSUMER.MSG.NEXT.") {
+			head = line
+			return "", true
+		}
+		line, head = head+line, ""
+		if strings.Contains(line, `"no_wait":false`) {
+			dropped.Store(true)
+			return "", true
+		}
+		return line, true
+	})
+	startNode(t, strings.Replace(b.source("&poll=1s"), b.address, proxy, 1))
+	until(t, "an open pull is dropped", func() (bool, any) { return dropped.Load(), nil })
+	b.publish("hooks.a", envelope(in.send(1)))
+	in.await(t, 1)
 	b.awaitEmpty()
 }
