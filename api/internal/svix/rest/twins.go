@@ -66,7 +66,7 @@ func (t Twins[T]) Resolve(stored T, updatedAt time.Time, partial bool) T {
 		// The client has read another value than stored, so a repeat of its request would undo the change.
 	case t.same(t.Older, stored):
 		return t.Newer
-	case t.same(t.Newer, stored):
+	case isWrittenBack && t.same(t.Newer, stored): // without the time, it may repeat a change of the newer name
 		return t.Older
 	}
 	t.older.Fail(t.conflict)

@@ -205,7 +205,9 @@ func TestChangedOneOfTwoNamesIsApplied(t *testing.T) {
 		ep.Put("", `{"url":%q,"eventTypes":null,"filterTypes":["b"]}`, svixuser.UnusedURL).Is(200).Has(`{"eventTypes":["b"]}`)
 	}
 	ep.Patch("", `{"eventTypes":["b"],"filterTypes":null}`).Invalid("body", "filterTypes")
-	ep.Patch("", `{"eventTypes":["b"],"filterTypes":["c"]}`).Is(200).Has(`{"eventTypes":["c"]}`)
+	const withoutTime = `{"eventTypes":["c"],"filterTypes":["b"]}`
+	ep.Patch("", withoutTime).Is(200).Has(`{"eventTypes":["c"]}`)
+	ep.Patch("", withoutTime).Invalid("body", "filterTypes") // a repeat must not undo the change
 	org.Post("/app", `{"name":"New","throttleRate":1,"rateLimit":2}`).Invalid("body", "rateLimit")
 	app.Post("/destination", `{"type":"pollingEndpoint","filterTypes":["missing"]}`).Is(422).Mentions("does not exist")
 }
