@@ -46,7 +46,7 @@ func TestEveryRouteOfV2RefusesAnUnknownField(t *testing.T) {
 			}
 		}
 	}
-	for _, body := range []string{"", "null", "{}", `{"colour":null}`} {
+	for _, body := range []string{"", "\n", "null", "null\n", `""`, "[]", "{}", `{"colour":null}`} {
 		s.do("POST", "/v2/flowControl/f/pause", key, body).want(200)
 	}
 	s.do("POST", "/v2/flowControl/f/pin?parallelism=2&rat=5", key, "").refused(400, "rat", "rate")

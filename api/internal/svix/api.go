@@ -283,8 +283,8 @@ func callHandler(c *rest.Call, h rest.Handler) error {
 		}
 		c.App = &app
 	}
-	if doc := &c.Route.Doc; c.Route.Method != fasthttp.MethodGet && doc.In == "" && doc.OptionalIn == "" {
-		c.OptionalBody() // the handler reads no field, so every field is unknown
+	if doc := &c.Route.Doc; c.Route.Method != fasthttp.MethodGet && doc.In == "" && doc.OptionalIn == "" && !c.HasBlankBody() {
+		c.Body() // the handler reads no field, so every field is unknown
 		if err := c.Err(); err != nil {
 			return err
 		}

@@ -1,6 +1,8 @@
 package web
 
 import (
+	"bytes"
+
 	"github.com/harepost/harepost/api/internal/fields"
 	"github.com/harepost/harepost/api/internal/problem"
 )
@@ -16,9 +18,15 @@ func (c *Call) OptionalBody() *fields.Body {
 	return c.Body()
 }
 
+// HasBlankBody reports whether the body is what a client sends in place of none.
+func (c *Call) HasBlankBody() bool {
+	body := bytes.TrimSpace(c.HTTP.PostBody())
+	return len(body) == 0 || string(body) == "null" || string(body) == `""`
+}
+
 // CheckNoBody returns an error if the body asks for something. It is for a route that reads none.
 func (c *Call) CheckNoBody() error {
-	if body := c.HTTP.PostBody(); len(body) == 0 || string(body) == "null" {
+	if c.HasBlankBody() {
 		return nil
 	}
 	_, err := c.Body().Finish()

@@ -51,6 +51,14 @@ func TestRedriveIsAccepted(t *testing.T) {
 	org.Post("/admin/redrive-dlq", "").Is(204)
 }
 
+func TestRouteWithoutBodyAcceptsABlankOne(t *testing.T) {
+	_, org := serve(t)
+	for _, body := range []string{"\n", "null\n", `""`, "[]", "{}"} {
+		org.NewApp().Do("DELETE", "", body).Is(204)
+	}
+	org.NewApp().Do("DELETE", "", `"all"`).Invalid("body")
+}
+
 func TestUnknownParametersAndNullFieldsAreIgnored(t *testing.T) {
 	_, org := serve(t)
 	app := org.NewApp(`"future":null`)
