@@ -124,3 +124,11 @@ func TestSendGets25AttemptsUnlessNewerWorkWaitsOrReplacesIt(t *testing.T) {
 	s.do("PATCH", "/v1/default-policy", key, shown.body).want(200)
 	must.Equal(t, "after the policy was written back", attempts(), defaults)
 }
+
+func TestShownPolicyCanBeWrittenIntoASend(t *testing.T) {
+	t.Parallel()
+	s, key := startDev(t)
+	policy := strings.Replace(s.do("GET", "/v1/default-policy", key, "").body, `:25,`, `:7,`, 1)
+	receipt := s.do("POST", "/v1/send", key, `{"target":"`+startReceiver(t, 200).url+`","delivery":`+policy+`}`).want(202)
+	s.do("GET", "/v1/deliveries/"+receipt["queue_id"].(string), key, "").wantParts(200, `"max_attempts":7`)
+}

@@ -51,14 +51,10 @@ func (p *Parser) ReadPolicy(body []byte, own *engine.Policy) (engine.Policy, jso
 	r.Send.Policy, r.onlyPolicy, r.known = PolicyOrDefault(own), true, policyNames
 	var attemptsSource []byte
 	err := r.ReadBody(func(name []byte) (err error) {
-		switch string(name) { // a client writes back what it has read
-		case "attempts_source":
-			attemptsSource, _, err = r.ReadString("attempts_source")
-		case "source", "warnings":
-			_, err = r.Value()
-		default:
-			err = r.readPolicyField(name)
+		if string(name) != "attempts_source" {
+			return r.readPolicyField(name)
 		}
+		attemptsSource, _, err = r.ReadString("attempts_source")
 		return err
 	})
 	if string(attemptsSource) == "server" && r.Send.Policy.MaxAttempts == delivery.DefaultAttempts {
@@ -100,6 +96,8 @@ func (r *Request) readPolicyField(name []byte) (err error) {
 		}
 	case "retry_on":
 		err = r.readRetryOn(p)
+	case "source", "attempts_source", "warnings": // a client writes back what it has read
+		_, err = r.Value()
 	default:
 		err = r.SkipUnknown(r.path("delivery."), name, r.known)
 	}
