@@ -127,7 +127,8 @@ func updateSettings(c *rest.Call, partial bool) error {
 	given, secret, headers := readSettings(c, in, partial), in.Field("secret"), readHeaders(in.Field("headers"), partial)
 	given.values.UID = c.UIDOrPath(given.values.UID, "endpoint", fanout.EndpointPrefix)
 	headers.keepsHidden = true // this route cannot list them as sensitive
-	if c.Err() == nil {
+	// Only a new URL waits for DNS.
+	if stored, _ := Find(c); c.Err() == nil && stored.Target != given.values.Target {
 		given.restriction.reach = findReach(c, &given.values.Target)
 	}
 	e, created, err := update(c, !partial, given.restriction, func(c *rest.Call, e *fanout.Endpoint) error {

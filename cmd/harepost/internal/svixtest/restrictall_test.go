@@ -75,6 +75,17 @@ func TestNewURLOutOfReachIsRefusedAndOtherChangesWork(t *testing.T) {
 	internal.AwaitMessage(app.Send("a"))
 }
 
+func TestUnchangedURLIsNotLookedUp(t *testing.T) {
+	names := harnesstest.NameServer(t)
+	s, _ := serve(t, "--dns-resolver", names.Addr())
+	const url = "https://orders.example/"
+	ep := s.newAccount().NewApp().NewEndpoint(url)
+	s.restart() // the name is no longer cached
+	before := names.QueriesFor("orders.example")
+	ep.Put("", `{"url":%q,"description":"billing"}`, url).Is(200)
+	must.Equal(t, "the queries", names.QueriesFor("orders.example"), before)
+}
+
 func TestEndpointThatMissedItsApprovalIsNamedAndLosesNothing(t *testing.T) {
 	names := harnesstest.NameServer(t)
 	must.NoError(t, names.SetType("orders.example", "A", "127.0.0.1"))
