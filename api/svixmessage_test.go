@@ -136,13 +136,15 @@ func TestMessageArrivesWithTheContentTypeThatWasNamed(t *testing.T) {
 func TestOnlyTheSameMessageGetsTheFirstResponseOfItsKey(t *testing.T) {
 	t.Parallel()
 	s := startShop(t)
-	const body = `{"eventType":"a","eventId":"e","channels":["eu","us"],"tags":["t"],"payload":{"n":1}}`
+	const body = `{"eventType":"a","eventId":"e","channels":["eu","us"],"tags":["t"],"payload":{"n":1,"id":9007199254740993}}`
 	send := func(old, changed string) *response {
 		return s.do("POST", shopPath+"/msg", s.key, strings.Replace(body, old, changed, 1), "Idempotency-Key: k")
 	}
 	first := send("", "")
 	id := first.want(202)["id"].(string)
 	send(`"eu","us"`, `"us","eu"`).wantParts(202, first.body)
+	send(`"n":1,"id":9007199254740993`, `"id": 9007199254740993, "n": 1`).wantParts(202, first.body)
+	send(`9007199254740993`, `9007199254740992`).wantCode(409, "conflict", id)
 	send(`"n":1`, `"n":2`).wantCode(409, "conflict", id, "its own key")
 	refuseOthers := func() {
 		for old, changed := range map[string]string{`"a"`: `"b"`, `"e"`: `"f"`, `"us"`: `"ca"`, `["t"]`: `[]`} {

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/go-json-experiment/json/jsontext"
+
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/core"
@@ -49,15 +51,25 @@ func (d *draft) checkSame(first *fanout.Message) error {
 	sameEvent := first.App == d.app && first.EventType == m.EventType && first.EventID == m.EventID &&
 		sameSet(first.Channels, m.Channels) && sameSet(first.Tags, m.Tags) && first.ContentType == m.ContentType
 	// Release 0.3.0 has not stored large parameters.
-	sameParams := first.ScriptParams == nil || bytes.Equal(first.ScriptParams, script.FitParams(m.ScriptParams))
+	sameParams := first.ScriptParams == nil || sameJSON(first.ScriptParams, script.FitParams(m.ScriptParams))
 	what := "is different"
 	switch {
 	case first.Expired && d.needsProof:
 		what = "has no payload left to compare"
-	case sameEvent && (first.Expired || sameParams && bytes.Equal(first.Payload, m.Payload)):
+	case sameEvent && (first.Expired || sameParams && sameJSON(first.Payload, m.Payload)):
 		return nil
 	}
 	return fmt.Errorf("key %w: it belongs to %s, which %s; give each message its own key, or none", fanout.ErrConflict, fanout.MessagePrefix.Format(first.ID), what)
+}
+
+// sameJSON ignores white space and the order of members, which varies in the maps of some languages.
+func sameJSON(a, b []byte) bool {
+	if bytes.Equal(a, b) {
+		return true
+	}
+	a, errA := jsontext.AppendFormat(nil, a, jsontext.ReorderRawObjects(true))
+	b, errB := jsontext.AppendFormat(nil, b, jsontext.ReorderRawObjects(true))
+	return errA == nil && errB == nil && bytes.Equal(a, b)
 }
 
 // sameSet compares lists without repeated names. Some libraries keep them in sets, whose order varies.
