@@ -130,8 +130,8 @@ type Options struct {
 	RetainPayload time.Duration
 
 	// MaxDataBytes limits the combined size of the log and the state. Above it, the oldest finished
-	// deliveries of the largest accounts are dropped early, and then their dead letters. If that is not
-	// enough, sends get ErrStorageFull. Default 0: no limit.
+	// deliveries of the largest accounts are dropped early, but dead letters only once they are half of
+	// those. If that is not enough, sends get ErrStorageFull. Default 0: no limit.
 	MaxDataBytes int64
 
 	// DomainsPerAccount and KeysPerAccount bound an account's domains and API keys. Default 1,000

@@ -226,18 +226,11 @@ func (s *State) finished(accounts []account.ID, withHistory bool) (*Finished, er
 	return f, nil
 }
 
-// Split returns the ranges of f without and with dead letters, and whether it has both. They keep the times of f.
-func (f *Finished) Split() (others, dead *Finished, hasBoth bool) {
-	others, dead = new(*f), new(*f)
-	others.ranges, dead.ranges = nil, nil
-	for _, r := range f.ranges {
-		if keys.IsOfDeadLetters(r.bucket) {
-			dead.ranges = append(dead.ranges, r)
-		} else {
-			others.ranges = append(others.ranges, r)
-		}
-	}
-	return others, dead, len(others.ranges) > 0 && len(dead.ranges) > 0
+// WithoutDeadLetters returns the other ranges of f, which keep its times, and whether it has both kinds.
+func (f *Finished) WithoutDeadLetters() (others *Finished, hasBoth bool) {
+	others = new(*f)
+	others.ranges = slices.DeleteFunc(slices.Clone(f.ranges), func(r finishedRange) bool { return keys.IsOfDeadLetters(r.bucket) })
+	return others, len(others.ranges) > 0 && len(others.ranges) < len(f.ranges)
 }
 
 // DiskBytes estimates the disk size of the deliveries accepted before until, in Unix milliseconds.

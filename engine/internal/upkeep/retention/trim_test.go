@@ -125,20 +125,19 @@ func TestTrimTakesFirstFromTheLargestAccount(t *testing.T) {
 	}
 }
 
-func TestTrimDropsDeadLettersAfterAllOtherHistory(t *testing.T) {
+func TestTrimSparesDeadLettersUntilTheyAreHalfOfTheHistory(t *testing.T) {
 	for name, add := range map[string]filler{"canceled sends": canceledSend, "messages": message} {
 		t.Run(name, func(t *testing.T) {
 			s := newStore(t)
 			a := coretest.NewAccount(t, s.core)
-			dead, newer := s.fill(a, deadLetter, 60), s.fill(a, add, 60)
+			dead, newer := s.fill(a, deadLetter, 40), s.fill(a, add, 100)
 			for step := 0; s.count(a, dead) == len(dead); step++ {
-				if s.trim(); step > 20 || step == 0 && s.count(a, newer[30:]) != 30 {
+				if s.trim(); step > 20 {
 					t.Fatalf("step %d has left %d of the newer items", step, s.count(a, newer))
 				}
 			}
-			if others, oldest, newest := s.count(a, newer), s.count(a, dead[:1]), s.count(a, dead[20:]); others != 0 || oldest != 0 || newest != 40 {
-				t.Errorf("%d other items are left, %d of the oldest dead letter, and %d of the 40 newest", others, oldest, newest)
-			}
+			must.Equal(t, "the older and the newest other items", []int{s.count(a, newer[:50]), s.count(a, newer[80:])}, []int{0, 20})
+			must.Equal(t, "the oldest and the newer dead letters", []int{s.count(a, dead[:1]), s.count(a, dead[20:])}, []int{0, 20})
 			coretest.Verify(t, s.core)
 		})
 	}
