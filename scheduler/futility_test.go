@@ -11,6 +11,7 @@ import (
 // attempts that are at most two seconds apart, so minutes show as many retries as the default policy has after hours.
 type pickyURL struct {
 	*ordinaryURL
+	delay     Time    // of the sends
 	goodWaits []int64 // of the other sends, in microseconds
 }
 
@@ -28,7 +29,7 @@ func newPickyURL(t *testing.T, failure receiver) *pickyURL {
 
 func (u *pickyURL) stream(perSecond, length float64) {
 	for end := u.at + seconds(length); u.at < end; {
-		u.send(u.simLane, Fresh, 0).bad = u.rnd.IntN(20) == 0
+		u.send(u.simLane, Fresh, u.delay).bad = u.rnd.IntN(20) == 0
 		u.run(u.rnd.ExpFloat64() / perSecond)
 	}
 	if err := invariants(u.s); err != nil {
@@ -73,6 +74,20 @@ func TestRetriesThatKeepFailingDoNotSlowFirstAttempts(t *testing.T) {
 					t.Errorf("a tenth of the good sends waited over %v: %+v", wait, u.view())
 				}
 			})
+		})
+	}
+}
+
+// A send with an ordering key or a delay is on disk from the start, where the due retries pile up.
+func TestFutileRetriesDoNotSlowFirstAttemptsThatAreOnDisk(t *testing.T) {
+	for _, delay := range []Time{0, 5000} {
+		t.Run(fmt.Sprint("delay ", delay), func(t *testing.T) {
+			u := newPickyURL(t, timesOut)
+			u.logIndex, u.delay = 0, delay
+			u.stream(100, 600)
+			if wait := max(u.usualWait(), quantileOf(u.goodWaits, 0.99)); wait > 100*time.Millisecond {
+				t.Errorf("good sends waited %v: %+v", wait, u.view())
+			}
 		})
 	}
 }
