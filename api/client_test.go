@@ -1,6 +1,7 @@
 package api
 
 import (
+	"encoding/json/v2"
 	"io"
 	"net/http"
 	"regexp"
@@ -8,8 +9,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-
-	"github.com/go-json-experiment/json"
 
 	"github.com/harepost/harepost/api/apitest"
 	"github.com/harepost/harepost/api/internal/console"

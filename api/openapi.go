@@ -2,10 +2,9 @@ package api
 
 import (
 	_ "embed"
+	"encoding/json/v2"
 	"path"
 	"sync"
-
-	"github.com/go-json-experiment/json"
 )
 
 // openAPI is the OpenAPI document, which `make api-docs` generates. Tests check that it matches

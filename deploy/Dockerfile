@@ -4,7 +4,7 @@
 #
 # Version and commit come from the source. To override them, add
 # --build-arg VERSION=1.2.0 --build-arg COMMIT=<hash>.
-ARG GO_VERSION=1.26
+ARG GO_VERSION=1.27
 # Go builds for another platform without emulation. The builder sets BUILDPLATFORM, unless it is
 # an old one. Do not declare it with ARG here: up to BuildKit 0.16, that hides its value.
 FROM --platform=${BUILDPLATFORM:-linux/amd64} golang:${GO_VERSION} AS build

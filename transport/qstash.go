@@ -3,12 +3,11 @@ package transport
 import (
 	"crypto/sha256"
 	"encoding/base64"
+	"encoding/json/jsontext"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
-
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 // QStash gives a Request the headers and the signature of QStash, and its rules for responses.

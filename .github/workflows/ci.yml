@@ -37,7 +37,7 @@ jobs:
       - uses: actions/setup-go@v6
         id: go
         with:
-          go-version: "1.26"
+          go-version: "1.27"
           check-latest: true
           cache: false # it would be one cache for all jobs, which compile with different flags
       - uses: actions/cache@v5
@@ -66,7 +66,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version: "1.26"
+          go-version: "1.27"
           check-latest: true
           cache: false
       - uses: mamba-org/setup-micromamba@v3

@@ -2,10 +2,9 @@ package filter
 
 import (
 	"bytes"
+	"encoding/json/v2"
 	"time"
 	"unicode/utf8"
-
-	"github.com/go-json-experiment/json"
 )
 
 // An Event is what filters test. Its fields must not change after the first Match.

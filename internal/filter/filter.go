@@ -10,12 +10,11 @@
 package filter
 
 import (
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/harepost/harepost/internal/nearest"
 )

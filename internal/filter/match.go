@@ -3,11 +3,10 @@ package filter
 import (
 	"bytes"
 	"cmp"
+	"encoding/json/jsontext"
 	"fmt"
 	"math"
 	"strings"
-
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 // One filter can search an array once for each of its conditions, and an event can meet a thousand

@@ -2,13 +2,12 @@ package filter
 
 import (
 	"cmp"
+	"encoding/json/v2"
 	"fmt"
 	"regexp"
 	"slices"
 	"strings"
 	"time"
-
-	"github.com/go-json-experiment/json"
 )
 
 // Mistake returns the first part of a filter that probably does not do what its author meant, with the

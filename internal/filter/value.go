@@ -3,10 +3,9 @@ package filter
 import (
 	"bytes"
 	"cmp"
+	"encoding/json/jsontext"
 	"strconv"
 	"sync"
-
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 // A value is a JSON value that is decoded on demand. A nil value is a missing member.

@@ -1,10 +1,9 @@
 package provider
 
 import (
+	"encoding/json/jsontext"
 	"fmt"
 	"net/http"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/harepost/harepost/internal/sigformat"
 )

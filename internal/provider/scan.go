@@ -2,10 +2,9 @@ package provider
 
 import (
 	"bytes"
+	"encoding/json/jsontext"
 	"iter"
 	"strings"
-
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 // The functions of this file find values in JSON without validating or decoding the rest. They do

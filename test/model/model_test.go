@@ -1,6 +1,7 @@
 package model
 
 import (
+	"encoding/json/v2"
 	"flag"
 	"math/rand/v2"
 	"net/http"
@@ -12,7 +13,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/go-json-experiment/json"
 	"pgregory.net/rapid"
 
 	"github.com/harepost/harepost/internal/chance"

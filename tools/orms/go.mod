@@ -1,6 +1,6 @@
 module github.com/harepost/harepost/tools/orms
 
-go 1.26.0
+go 1.27.0
 
 replace github.com/harepost/harepost => ../..
 
@@ -18,7 +18,7 @@ require (
 	github.com/jackc/puddle/v2 v2.2.4 // indirect
 	github.com/jinzhu/inflection v1.0.0 // indirect
 	github.com/jinzhu/now v1.1.5 // indirect
-	github.com/miekg/dns v1.1.74 // indirect
+	github.com/miekg/dns v1.1.76 // indirect
 	golang.org/x/net v0.65.0 // indirect
 	golang.org/x/sync v0.25.0 // indirect
 	golang.org/x/sys v0.51.0 // indirect

@@ -3,14 +3,13 @@ package fields
 import (
 	"bytes"
 	"cmp"
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
 	"io"
 	"slices"
 	"strconv"
 	"strings"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/harepost/harepost/api/internal/jsondec"
 	"github.com/harepost/harepost/internal/credential"

@@ -2,10 +2,10 @@ package jsondec
 
 import (
 	"bytes"
+	"encoding/json/jsontext"
 	"math"
 	"strconv"
 
-	"github.com/go-json-experiment/json/jsontext"
 	"github.com/valyala/fasthttp"
 
 	"github.com/harepost/harepost/api/internal/problem"

@@ -2,11 +2,10 @@ package jsondec
 
 import (
 	"bytes"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"maps"
 	"slices"
-
-	"github.com/go-json-experiment/json"
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 // Members are those of a JSON object, for a caller that edits a request before it decodes it.

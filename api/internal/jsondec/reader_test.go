@@ -2,13 +2,12 @@ package jsondec
 
 import (
 	"bytes"
+	"encoding/json/jsontext"
 	"io"
 	"slices"
 	"strings"
 	"testing"
 	"unicode/utf8"
-
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 // walk lists the names and values that r reads. It enters the outer levels, and reads deeper

@@ -1,10 +1,9 @@
 package jsondec
 
 import (
+	"encoding/json/jsontext"
 	"strings"
 	"testing"
-
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 const everyJSON = `{"a" : [1,-0.5e+3, 20E1,true,false,null,{ },[]],"é\n\u00aF\ud83d":"more than sixteen bytes, ä¢Ü€ too"}`

@@ -1,11 +1,10 @@
 package jsondec
 
 import (
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"slices"
 	"strconv"
-
-	"github.com/go-json-experiment/json"
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 // Warnings collects the warnings of a successful response. Their number is limited, because a

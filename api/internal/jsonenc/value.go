@@ -2,11 +2,10 @@ package jsonenc
 
 import (
 	"encoding/base64"
+	"encoding/json/jsontext"
 	"iter"
 	"time"
 	"unicode/utf8"
-
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 // If returns v if given is true, and null otherwise.

@@ -3,9 +3,9 @@ package native
 import (
 	"bytes"
 	"cmp"
+	"encoding/json/v2"
 	"net/url"
 
-	"github.com/go-json-experiment/json"
 	"github.com/valyala/fasthttp"
 
 	"github.com/harepost/harepost/api/internal/conns"

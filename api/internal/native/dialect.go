@@ -2,13 +2,13 @@ package native
 
 import (
 	"bytes"
+	"encoding/json/jsontext"
 	"path"
 	"slices"
 	"strings"
 
 	"errors"
 
-	"github.com/go-json-experiment/json/jsontext"
 	"github.com/valyala/fasthttp"
 
 	"github.com/harepost/harepost/api/internal/problem"

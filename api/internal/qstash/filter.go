@@ -2,14 +2,13 @@ package qstash
 
 import (
 	"cmp"
+	"encoding/json/jsontext"
 	"maps"
 	"net"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/harepost/harepost/api/internal/fields"
 	"github.com/harepost/harepost/api/internal/jsondec"

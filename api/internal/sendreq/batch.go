@@ -2,9 +2,9 @@ package sendreq
 
 import (
 	"bytes"
+	"encoding/json/jsontext"
 	"strconv"
 
-	"github.com/go-json-experiment/json/jsontext"
 	"github.com/valyala/fasthttp"
 
 	"github.com/harepost/harepost/api/internal/jsondec"

@@ -1,11 +1,11 @@
 package sendreq
 
 import (
+	"encoding/json/jsontext"
 	"slices"
 	"strconv"
 	"strings"
 
-	"github.com/go-json-experiment/json/jsontext"
 	"golang.org/x/net/http/httpguts"
 
 	"github.com/harepost/harepost/api/internal/jsondec"

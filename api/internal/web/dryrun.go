@@ -1,7 +1,7 @@
 package web
 
 import (
-	"github.com/go-json-experiment/json/jsontext"
+	"encoding/json/jsontext"
 
 	"github.com/harepost/harepost/api/internal/jsondec"
 )

@@ -2,10 +2,9 @@ package forwarder
 
 import (
 	"bytes"
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/harepost/harepost/bench/internal/jsonscan"
 )

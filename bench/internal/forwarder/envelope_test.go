@@ -3,9 +3,8 @@ package forwarder
 import (
 	"bytes"
 	"encoding/json"
+	"encoding/json/jsontext"
 	"testing"
-
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 func TestEnvelope(t *testing.T) {

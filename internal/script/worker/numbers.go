@@ -3,6 +3,8 @@ package worker
 import (
 	"bytes"
 	"cmp"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"hash/maphash"
 	"maps"
 	"math"
@@ -10,9 +12,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-
-	"github.com/go-json-experiment/json"
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 // numbers gives a script's result the digits that the numbers of its input had. A script has only

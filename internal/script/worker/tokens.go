@@ -2,13 +2,12 @@ package worker
 
 import (
 	"bytes"
+	"encoding/json/jsontext"
 	"hash/maphash"
 	"math"
 	"math/bits"
 	"math/rand/v2"
 	"strconv"
-
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 // A token is a JSON value, or the bracket that opens one.

@@ -2,12 +2,11 @@ package apispec
 
 import (
 	"bytes"
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
 	"io"
 	"regexp"
-
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 // Limits on a document. They bound the memory and the stack for parsing it.

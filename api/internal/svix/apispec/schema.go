@@ -2,11 +2,10 @@ package apispec
 
 import (
 	"cmp"
+	"encoding/json/jsontext"
 	"regexp"
 	"strconv"
 	"strings"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/harepost/harepost/api/internal/svix/metaschema"
 )

@@ -2,12 +2,11 @@ package apispec
 
 import (
 	"cmp"
+	"encoding/json/jsontext"
 	"fmt"
 	"slices"
 	"strconv"
 	"strings"
-
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 // A value is a part of a document. It keeps the order of members and the digits of numbers.

@@ -1,11 +1,10 @@
 package example
 
 import (
+	"encoding/json/jsontext"
 	"net/url"
 	"strconv"
 	"strings"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/harepost/harepost/api/internal/jsondec"
 )

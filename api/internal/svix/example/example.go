@@ -6,7 +6,7 @@
 package example
 
 import (
-	"github.com/go-json-experiment/json/jsontext"
+	"encoding/json/jsontext"
 )
 
 // A Source says where a payload comes from.

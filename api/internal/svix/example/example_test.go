@@ -1,11 +1,10 @@
 package example
 
 import (
+	"encoding/json/jsontext"
 	"fmt"
 	"strings"
 	"testing"
-
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 func of(schema string) Example { return Of("order.paid", []byte(`{"1":`+schema+`}`)) }

@@ -1,10 +1,10 @@
 package messages
 
 import (
+	"encoding/json/jsontext"
 	"fmt"
 	"math"
 
-	"github.com/go-json-experiment/json/jsontext"
 	"github.com/valyala/fasthttp"
 
 	"github.com/harepost/harepost/api/internal/jsonenc"

@@ -1,9 +1,9 @@
 package messages
 
 import (
+	"encoding/json/jsontext"
 	"time"
 
-	"github.com/go-json-experiment/json/jsontext"
 	"github.com/valyala/fasthttp"
 
 	"github.com/harepost/harepost/api/internal/jsonenc"

@@ -1,9 +1,9 @@
 package rest
 
 import (
+	"encoding/json/jsontext"
 	"time"
 
-	"github.com/go-json-experiment/json/jsontext"
 	"github.com/valyala/fasthttp"
 )
 

@@ -5,6 +5,8 @@ import (
 	"cmp"
 	"compress/gzip"
 	"compress/zlib"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"fmt"
 	"io"
 	"maps"
@@ -14,9 +16,6 @@ import (
 	"strconv"
 	"strings"
 	"unicode/utf8"
-
-	"github.com/go-json-experiment/json"
-	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/harepost/harepost/internal/credential"
 	"github.com/harepost/harepost/internal/textfile"

@@ -1,13 +1,13 @@
 package globals
 
 import (
+	"encoding/json/v2"
 	"slices"
 	"strconv"
 	"strings"
 	"sync"
 	"unicode"
 
-	"github.com/go-json-experiment/json"
 	"golang.org/x/text/unicode/norm"
 )
 

@@ -3,12 +3,12 @@ package globals
 import (
 	"bytes"
 	"cmp"
+	"encoding/json/v2"
 	"os"
 	"slices"
 	"strings"
 	"testing"
 
-	"github.com/go-json-experiment/json"
 	"modernc.org/quickjs"
 )
 
