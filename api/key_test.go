@@ -159,16 +159,16 @@ func TestRestrictedCallerSeesNoCredentialsAndBarredNoPayloads(t *testing.T) {
 	for path, words := range map[string][]string{
 		"/v1/deliveries/" + id:                      {response},
 		"/v1/deliveries/" + id + "?include=payload": {"PAYLOAD", "CREDENTIAL"},
-		app + "/msg":                      {"PAYLOAD"},
-		app + "/msg/m":                    {"PAYLOAD"},
-		app + "/endpoint/erp/msg":         {"PAYLOAD"},
-		app + "/attempt/msg/m":            {response},
-		app + "/attempt/endpoint/erp":     {response},
-		app + "/msg/m/attempt/" + attempt: {response},
-		app + "/msg/m/endpoint":           {"CREDENTIAL"},
-		app + "/endpoint":                 {"CREDENTIAL"},
-		app + "/endpoint/erp":             {"CREDENTIAL"},
-		app + "/endpoint/erp/headers":     {"CREDENTIAL"},
+		app + "/msg":                                {"PAYLOAD"},
+		app + "/msg/m":                              {"PAYLOAD"},
+		app + "/endpoint/erp/msg":                   {"PAYLOAD"},
+		app + "/attempt/msg/m":                      {response},
+		app + "/attempt/endpoint/erp":               {response},
+		app + "/msg/m/attempt/" + attempt:           {response},
+		app + "/msg/m/endpoint":                     {"CREDENTIAL"},
+		app + "/endpoint":                           {"CREDENTIAL"},
+		app + "/endpoint/erp":                       {"CREDENTIAL"},
+		app + "/endpoint/erp/headers":               {"CREDENTIAL"},
 	} {
 		for _, word := range words {
 			for name, c := range map[string]struct {

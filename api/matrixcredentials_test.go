@@ -36,8 +36,7 @@ func (w *matrixWorld) credential(name string) (c caller, end func()) {
 		return created["token"]
 	}
 	expire := func() {
-		time.Sleep(time.Second)
-		synctest.Wait()
+		synctest.Sleep(time.Second)
 	}
 	revokeKey := func() { w.call(caller{token: w.shop.key}, "DELETE", "/v1/keys/"+id, "").want(204) }
 

@@ -294,8 +294,7 @@ func (w *matrixWorld) classOf(m matrixMarker) string {
 
 // settle waits until the attempts that have started are recorded.
 func (w *matrixWorld) settle() {
-	time.Sleep(20 * time.Millisecond)
-	synctest.Wait()
+	synctest.Sleep(20 * time.Millisecond)
 }
 
 // logEntries returns the number of entries that the log has written, as text.

@@ -49,7 +49,7 @@ func TestConnectionIdleBeyondWriteTimeoutGetsEveryResponse(t *testing.T) {
 		for request, want := range map[string]int{
 			post + "Expect: 100-continue\r\nContent-Length: 2\r\n\r\n": http.StatusContinue,
 			post + "Content-Length: 999999999\r\n\r\n":                 http.StatusRequestEntityTooLarge,
-			"no request\r\n\r\n":                                       http.StatusBadRequest,
+			"no request\r\n\r\n": http.StatusBadRequest,
 		} {
 			client, server := net.Pipe()
 			ln <- server

@@ -5,6 +5,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/harepost/harepost/internal/condition"
@@ -37,10 +38,10 @@ func (c *company) addBystanders() {
 	tomorrow := time.Now().Add(24 * time.Hour)
 	c.submit(works, func(s *Send) { s.Labels, s.NotBefore = []string{"bystander"}, tomorrow })
 	c.submit(fails, func(s *Send) { s.Labels, s.Flow.Key = []string{"bystander"}, "other" })
-	letPass(time.Millisecond) // for its first attempt
+	synctest.Sleep(time.Millisecond) // for its first attempt
 	_, err := c.e.Jobs().StartChange(c.t.Context(), c.a, Filter{Label: "bystander"}, &Change{NextAttemptAt: tomorrow}, 0)
 	c.check(err)
-	letPass(time.Second)
+	synctest.Sleep(time.Second)
 }
 
 // checkAdvice fails if a command in a text selects a bystander. It returns how many deliveries they select.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -132,9 +133,9 @@ func TestClockAheadExpiresNoAuditEntry(t *testing.T) {
 		s.e = openEngine(t, s.opts)
 		succeeds(t)(s.e.Accounts().Create(asAdmin(t, ""), "a"))
 		s.skip(10 * oneDay)
-		letPass(10 * time.Minute)
+		synctest.Sleep(10 * time.Minute)
 		wantActions(t, s.e, audit.AccountCreated)
-		letPass(time.Hour) // the clock has not been corrected
+		synctest.Sleep(time.Hour) // the clock has not been corrected
 		wantActions(t, s.e)
 	})
 }

@@ -179,8 +179,7 @@ func TestUnauthorizedDestinationIsFailingButNotThrottled(t *testing.T) {
 	t.Parallel()
 	withSendsAndMessages(t, "401", func(t *testing.T, s *pickyShop) {
 		s.post(228, 401)
-		time.Sleep(time.Second)
-		synctest.Wait()
+		synctest.Sleep(time.Second)
 		list := s.destinations(FailingDestination)
 		if len(list) != 1 {
 			t.Fatalf("%d destinations are failing, want 1", len(list))
@@ -194,8 +193,7 @@ func TestUnauthorizedDestinationIsFailingButNotThrottled(t *testing.T) {
 			t.Error("harepost_destinations_failing is not 1")
 		}
 		s.post(1, 200)
-		time.Sleep(time.Second)
-		synctest.Wait()
+		synctest.Sleep(time.Second)
 		if list := s.destinations(FailingDestination); len(list) != 0 {
 			t.Errorf("still failing after a success: %+v", list)
 		}

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/harepost/harepost/engine/fanout"
@@ -36,7 +37,7 @@ func (s *shop) startCustomersTask(kind fanout.SelectionKind, ep fanout.ID) JobID
 // awaitThrottle lets a task make all the attempts that it can, and checks that it then waits.
 func (s *shop) awaitThrottle(id JobID) Job {
 	s.t.Helper()
-	elapse(time.Minute)
+	synctest.Sleep(time.Minute)
 	s.drain()
 	j, err := s.e.Jobs().Tasks().Get(s.a, s.app, fanout.TaskID(s.job(id).CreatedAt, uint64(id)))
 	if err != nil || j.Status != JobRunning || !j.Throttled {
@@ -50,10 +51,10 @@ func (s *shop) awaitThrottle(id JobID) Job {
 
 // pass steps the clock between two rounds of the jobs, and lets them notice.
 func (s *shop) pass(d time.Duration) {
-	elapse(time.Second)
+	synctest.Sleep(time.Second)
 	s.skip(d)
 	s.e.jobs.Wake()
-	elapse(time.Second)
+	synctest.Sleep(time.Second)
 }
 
 func (s *shop) ping(ep fanout.ID) {
@@ -202,7 +203,7 @@ func TestSuccessesThatACustomerCanRepeatAreNotRefunded(t *testing.T) {
 		},
 		"later endpoint": func(s *shop, box *postbox) (fanout.SelectionKind, fanout.ID) {
 			s.createMany(messages)
-			elapse(time.Second)
+			synctest.Sleep(time.Second)
 			return fanout.Missing, s.addEndpoint(fanout.Endpoint{Target: box.target})
 		},
 		"test events": func(s *shop, box *postbox) (fanout.SelectionKind, fanout.ID) {
@@ -359,7 +360,7 @@ func TestCustomersTaskHasAPaceAndTheCompanysHasNone(t *testing.T) {
 		s.drain()
 		for name, start := range map[string]func(fanout.SelectionKind, fanout.ID) JobID{"customer": s.startCustomersTask, "company": s.startTask} {
 			id := start(fanout.Failed, ep)
-			elapse(time.Second)
+			synctest.Sleep(time.Second)
 			if done := s.job(id).Done; name == "customer" && (done < 50 || done > 110) || name == "company" && done != messages {
 				t.Errorf("the %s's task has made %d of %d attempts in a second", name, done, messages)
 			}

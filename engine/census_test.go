@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -70,17 +71,17 @@ func TestMetricsCountMessagesAndEndpointsByState(t *testing.T) {
 		must.Equal(t, "messages", p.metric("harepost_messages_accepted_total"), 2)
 		must.Equal(t, "their deliveries", p.metric("harepost_message_deliveries_total"), 3)
 		must.Equal(t, "messages for no endpoint", p.metric("harepost_messages_without_deliveries_total"), 1)
-		letPass(countTime)
+		synctest.Sleep(countTime)
 		must.Equal(t, "while one customer fails", censusOf(p.e), "4 3 3 2 1 0")
 
 		p.reopen()
 		must.Equal(t, "before the first count after a restart", censusOf(p.e), "- - - - - -")
-		letPass(5 * time.Second)
+		synctest.Sleep(5 * time.Second)
 		must.Equal(t, "after it", censusOf(p.e), "4 3 3 2 1 0")
 
 		p.egress.failing.Store(false)
 		p.sendMessage("broken", "order.paid", "3")
-		letPass(countTime)
+		synctest.Sleep(countTime)
 		must.Equal(t, "after its recovery", censusOf(p.e), "4 3 0 2 0 0")
 	})
 }
@@ -101,7 +102,7 @@ func TestOnlyTheLeaderExportsCountsThroughAFailover(t *testing.T) {
 		p.addCustomer("broken", 2, 1)
 		p.sendMessage("broken", "order.paid", "1")
 		p.put("report", "* * * * *")
-		letPass(3*time.Minute + countTime)
+		synctest.Sleep(3*time.Minute + countTime)
 		const counted, absent = "2 1 2 1 1 1", "- - - - - -"
 		must.Equal(t, "the leader", censusOf(p.e), counted)
 		must.Equal(t, "the follower", censusOf(second), absent)
@@ -109,7 +110,7 @@ func TestOnlyTheLeaderExportsCountsThroughAFailover(t *testing.T) {
 		n1.follow(t)
 		must.Equal(t, "the former leader", censusOf(p.e), absent)
 		n2.lead(t)
-		letPass(6 * time.Second)
+		synctest.Sleep(6 * time.Second)
 		must.Equal(t, "the new leader", censusOf(second), counted)
 	})
 }
@@ -117,7 +118,7 @@ func TestOnlyTheLeaderExportsCountsThroughAFailover(t *testing.T) {
 func TestScheduleIsFailingWhileItsRunsDoNotArrive(t *testing.T) {
 	t.Parallel()
 	withPlanner(t, "2027-01-01 08:59Z", nil, func(t *testing.T, p *planner) {
-		failingAfter := func(d time.Duration) float64 { letPass(d); return p.metric("harepost_schedules_failing") }
+		failingAfter := func(d time.Duration) float64 { synctest.Sleep(d); return p.metric("harepost_schedules_failing") }
 		p.egress.failing.Store(true)
 		p.store("delayed", p.send(), time.Hour, func(s *ScheduleSettings) { s.Cron = "* * * * *" })
 		retried := p.send()
@@ -130,7 +131,7 @@ func TestScheduleIsFailingWhileItsRunsDoNotArrive(t *testing.T) {
 		must.Equal(t, "while it is paused", failingAfter(countTime), 0)
 	})
 	withPlanner(t, "2027-01-01 08:59Z", func(o *Options) { o.DevLoopback = false }, func(t *testing.T, p *planner) {
-		failing := func() float64 { letPass(2 * countTime); return p.metric("harepost_schedules_failing") }
+		failing := func() float64 { synctest.Sleep(2 * countTime); return p.metric("harepost_schedules_failing") }
 		verifyByHand(t, p.e, p.a, "127.0.0.1")
 		p.put("hourly", "@hourly")
 		must.NoError(t, p.e.Accounts().DeleteDomain(t.Context(), p.a, "127.0.0.1"))
@@ -157,7 +158,7 @@ func TestSeriesDoNotGrowWithApplicationsEndpointsEventTypesOrSchedules(t *testin
 				p.sendMessage(name, name, name)
 				p.put(name, "* * * * *")
 			}
-			letPass(7*time.Minute + countTime) // until the endpoints count as failing
+			synctest.Sleep(7*time.Minute + countTime) // until the endpoints count as failing
 			must.Equal(t, "counts", censusOf(p.e), fmt.Sprint(2*n, n, 2*n, n, n, n))
 			var page strings.Builder
 			p.e.WriteMetrics(&page)

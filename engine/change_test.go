@@ -318,7 +318,7 @@ func TestRunThatKeepsRetriesLeavesThePlan(t *testing.T) {
 				id := s.send(edit)
 				s.expect(1, 0).status <- 500
 				for _, status := range []int{500, 410, 500, 500, 500, 500} {
-					letPass(5 * time.Second)
+					synctest.Sleep(5 * time.Second)
 					s.change(id, Change{NextAttemptAt: time.Now(), KeepRetries: true})
 					running := s.expect(1, 0)
 					s.change(id, Change{NextAttemptAt: time.Now(), KeepRetries: true}) // the running attempt counts
@@ -346,7 +346,7 @@ func TestJobThatKeepsRetriesCountsItsResults(t *testing.T) {
 		try := func() job.Attempts {
 			j, err := c.e.Jobs().StartChange(c.t.Context(), c.a, Filter{}, &Change{NextAttemptAt: time.Now(), KeepRetries: true}, 0)
 			c.check(err)
-			letPass(5 * time.Second)
+			synctest.Sleep(5 * time.Second)
 			return *c.job(j.ID).Attempts
 		}
 		c.reply("/a", nil)
@@ -366,15 +366,15 @@ func TestRunThatKeepsRetriesSendsNothingUnsubscribed(t *testing.T) {
 		c.reply("/a", replyUnavailable)
 		ep := c.addEndpoint(fanout.Endpoint{Target: targetOf(c.t, clinicHost+"/a")})
 		msg := c.create("{}")
-		letPass(time.Second)
+		synctest.Sleep(time.Second)
 		c.reply("/a", nil)
 		c.changeEndpoint(ep, func(e *fanout.Endpoint) { e.Channels = []string{"other"} })
 		_, err := c.e.Jobs().Change(c.t.Context(), c.a, c.delivery(msg, ep).ID, &Change{NextAttemptAt: time.Now(), KeepRetries: true})
 		c.check(err)
-		letPass(time.Second)
+		synctest.Sleep(time.Second)
 		must.Equal(c.t, "the status after the run", c.delivery(msg, ep).Status, StatusRetrying)
 		c.resend(msg, ep)
-		letPass(time.Second)
+		synctest.Sleep(time.Second)
 		must.Equal(c.t, "the status after a resend, which names the endpoint", c.delivery(msg, ep).Status, StatusDelivered)
 		c.verify()
 	})

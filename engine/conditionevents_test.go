@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/harepost/harepost/internal/condition"
@@ -30,7 +31,7 @@ func TestEventsOfConditionsContinueAfterRestart(t *testing.T) {
 		}
 		expect := func(raised, cleared int) {
 			t.Helper()
-			letPass(3 * time.Minute)
+			synctest.Sleep(3 * time.Minute)
 			if r, c := w.log.count(`"type":"condition.raised","event"`), w.log.count(`"type":"condition.cleared","event"`); r != raised || c != cleared {
 				t.Errorf("this start has raised %d and cleared %d, want %d and %d", r, c, raised, cleared)
 			}
@@ -59,7 +60,7 @@ func TestDataLimitDoesNotHoldBackItsOwnEvent(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		w := watch(t, box, func(o *Options) { o.MaxDataBytes = 1 })
 		awaitCondition(t, "the limit", func() bool { return errors.Is(w.Ready(), ErrStorageFull) })
-		letPass(20 * time.Second)
+		synctest.Sleep(20 * time.Second)
 		if c := w.arrives("condition.raised", 1)["condition"].(map[string]any); c["kind"] != "storage_full" {
 			t.Errorf("the event is about %v", c)
 		}

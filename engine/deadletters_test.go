@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/harepost/harepost/engine/command"
@@ -53,7 +54,7 @@ func (s keptShop) age(d time.Duration) {
 	s.t.Helper()
 	s.keep()
 	s.skip(d)
-	elapse(3 * time.Minute)
+	synctest.Sleep(3 * time.Minute)
 	s.keep()
 }
 
@@ -180,7 +181,7 @@ func TestSizeLimitDropsDeadLettersLastAndSaysSo(t *testing.T) {
 				if _, err := s.e.Send(t.Context(), s.a, send); !errors.Is(err, ErrStorageFull) {
 					s.check(err)
 				}
-				elapse(time.Second)
+				synctest.Sleep(time.Second)
 				low := s.e.Conditions().Local()
 				for _, c := range low.Of(condition.StorageLow) {
 					advice = c.Cause

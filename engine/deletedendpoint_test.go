@@ -5,6 +5,7 @@ import (
 	"slices"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/harepost/harepost/engine/command"
@@ -39,7 +40,7 @@ func TestDeletedEndpointsMessagesShowAsEndedBeforeTheyAreCanceled(t *testing.T) 
 		target, ctx := targetOf(c.t, clinicHost+"/"), c.t.Context()
 		ep := c.addEndpoint(fanout.Endpoint{Target: target})
 		retrying := c.create(`{}`)
-		letPass(time.Second)
+		synctest.Sleep(time.Second)
 		c.setPaused(ep, true)
 		queued := c.create(`{}`)
 		c.send("/", 1, nil)
@@ -76,10 +77,10 @@ func TestDeletedEndpointsMessagesShowAsEndedBeforeTheyAreCanceled(t *testing.T) 
 			}
 		}
 		check(3)
-		letPass(5 * time.Second)
+		synctest.Sleep(5 * time.Second)
 		check(3)
 		c.restart()
-		letPass(5 * time.Second)
+		synctest.Sleep(5 * time.Second)
 		check(1)
 		c.verify()
 	})
@@ -105,7 +106,7 @@ func TestSnapshotsPassTheSearchForDeletedEndpoints(t *testing.T) {
 			c.check(c.e.core.Exclusive(func() error { return nil }))
 			runtime.Gosched()
 		}
-		letPass(time.Minute)
+		synctest.Sleep(time.Minute)
 		if n := c.e.state().Pending(); n != 0 {
 			c.t.Errorf("%d messages are still pending", n)
 		}
@@ -118,17 +119,17 @@ func TestAttemptThatMeetsItsCancellationLeavesOneReason(t *testing.T) {
 		c.reply("/", replyUnavailable)
 		ep := c.addEndpoint(fanout.Endpoint{Target: targetOf(c.t, clinicHost+"/")})
 		msg := c.create(`{}`)
-		letPass(time.Second)
+		synctest.Sleep(time.Second)
 		log.holds.Store(true)
 		c.check(c.e.Catalog().DeleteEndpoint(c.t.Context(), c.a, c.app, fanout.EndpointPrefix.Format(ep)))
-		letPass(time.Second)
+		synctest.Sleep(time.Second)
 
 		// The cancellation is first in the log, but the retry starts before it is applied.
 		unblock := blockApplier(c.t, c.e, command.AppendTrim(nil, &command.Trim{}))
 		log.holds.Store(false)
-		letPass(2 * time.Hour)
+		synctest.Sleep(2 * time.Hour)
 		unblock()
-		letPass(time.Second)
+		synctest.Sleep(time.Second)
 		reasons := slices.DeleteFunc(c.attempts(msg), func(a fanout.Attempt) bool { return string(a.Response) != fanout.NotSentToDeleted })
 		if len(reasons) != 1 {
 			c.t.Errorf("the history has the reason %d times", len(reasons))
@@ -147,17 +148,17 @@ func TestDryRunWaitsForTheRecordsOfEarlierAttempts(t *testing.T) {
 		c.send("/", 1, nil)
 		unblock := blockApplier(c.t, c.e, command.AppendTrim(nil, &command.Trim{}))
 		close(responds)
-		letPass(time.Second)
+		synctest.Sleep(time.Second)
 		var hasReturned atomic.Bool
 		go func() {
 			c.e.Jobs().AsOf(c.t.Context(), time.Time{})
 			hasReturned.Store(true)
 		}()
-		if letPass(time.Second); hasReturned.Load() {
+		if synctest.Sleep(time.Second); hasReturned.Load() {
 			c.t.Error("the dry run would count before the failure is applied")
 		}
 		unblock()
-		if letPass(time.Second); !hasReturned.Load() {
+		if synctest.Sleep(time.Second); !hasReturned.Load() {
 			c.t.Error("the dry run still waits")
 		}
 	})

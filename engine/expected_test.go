@@ -3,6 +3,7 @@ package engine
 import (
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/harepost/harepost/internal/credential"
@@ -23,7 +24,7 @@ func TestEngineMetricsAreAsExpected(t *testing.T) {
 		enqueue(t, p.e, p.a, p.send().Target, 1, func(s *Send) { s.NotBefore = p.e.Now().Add(time.Hour) })
 		_, _, err := p.e.Receivers().PutCredential(t.Context(), p.a, "bank", credential.Credential{TLS: &credential.TLS{ExpiresAt: p.e.Now().Add(time.Hour)}})
 		must.NoError(t, err)
-		letPass(countTime)
+		synctest.Sleep(countTime)
 		p.e.WriteMetrics(&page)
 	})
 	items := expected.Items{}

@@ -3,6 +3,7 @@ package engine
 import (
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/harepost/harepost/test/must"
@@ -109,7 +110,7 @@ func TestSendDoesNotExpireEarlyWhileTheClockIsDoubted(t *testing.T) {
 		s.restartAt(oneDay)
 		id := s.send(box.target, func(send *Send) { send.ExpiresAt = expiresAt }).ID
 		s.expect(id, StatusRetrying)
-		letPass(time.Minute)
+		synctest.Sleep(time.Minute)
 		if d := s.expect(id, StatusRetrying); s.e.core.Clock.Lead() == 0 || d.Attempts[0].NextAttemptAt.Before(expiresAt) {
 			t.Errorf("the clock is trusted, or the retry is in time: %+v", d.Attempts)
 		}

@@ -114,8 +114,7 @@ func (s *flightShop) behave(name string, how manner) {
 
 // after lets time pass, and returns when the engine has nothing left to do.
 func (*flightShop) after(d time.Duration) {
-	time.Sleep(d)
-	synctest.Wait()
+	synctest.Sleep(d)
 }
 
 func (s *flightShop) at(port int, path string) Target {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -67,9 +68,9 @@ func TestCopySendsNothingUntilItIsActivated(t *testing.T) {
 		must.NoError(t, err)
 		p.put("nightly", "0 9 * * *")
 		p.restoreAs(lineage.RequestedCopy)
-		letPass(10 * time.Minute)
+		synctest.Sleep(10 * time.Minute)
 		p.restart()
-		letPass(10 * time.Minute)
+		synctest.Sleep(10 * time.Minute)
 
 		_, sendErr := p.e.Send(t.Context(), p.a, p.send())
 		_, inletErr := p.e.OpenInlet(p.a, "outbox")
@@ -84,7 +85,7 @@ func TestCopySendsNothingUntilItIsActivated(t *testing.T) {
 			wasCopy, err := p.e.lineages.Activate(t.Context())
 			must.Equal(t, "the activation", []any{wasCopy, err}, []any{want, nil})
 		}
-		letPass(time.Minute)
+		synctest.Sleep(time.Minute)
 		must.Equal(t, "requests for the send and the run", egress.requests.Load(), 2)
 		p.restart()
 		must.NoError(t, p.e.Ready())
@@ -101,7 +102,7 @@ func TestRestoredServerIsHeldOnlyIfItsOwnerLooks(t *testing.T) {
 		p.restart()
 		must.Equal(t, "with a target that was added later", hold(), lineage.Active)
 
-		letPass(time.Second)
+		synctest.Sleep(time.Second)
 		p.restoreAs(lineage.CheckingOriginal)
 		must.Equal(t, "with a target", hold(), lineage.CheckingOriginal)
 		must.NoError(t, p.e.lineages.FinishCheck(t.Context(), lineage.OriginalAlive, ""))
@@ -126,11 +127,11 @@ func TestServerWithASuccessorSendsNothingUntilItsCheckHasEnded(t *testing.T) {
 			_, err := p.e.Send(t.Context(), p.a, s)
 			must.NoError(t, err)
 			p.restart()
-			letPass(time.Minute)
+			synctest.Sleep(time.Minute)
 		}
 		expect := func(when string, mode lineage.Mode, requests int64) {
 			t.Helper()
-			letPass(time.Minute)
+			synctest.Sleep(time.Minute)
 			must.Equal(t, "the mode and the requests "+when, []any{p.e.lineages.Current().Mode, egress.requests.Load()}, []any{mode, requests})
 		}
 		restartWithDueSend()

@@ -69,9 +69,9 @@ func TestBurstToChatServiceNeverWaitsForMinutes(t *testing.T) {
 	simulateLimit(t, chatLimit(), func(t *testing.T, s *limitedShop, _ fanout.ID) {
 		for burst := 10; burst <= 40; burst += 5 {
 			s.createMany(burst)
-			elapse(time.Minute)
+			synctest.Sleep(time.Minute)
 			must.Equal(t, "messages that wait after a minute", s.e.state().Pending(), 0)
-			elapse(time.Hour)
+			synctest.Sleep(time.Hour)
 		}
 	})
 }
@@ -80,9 +80,9 @@ func TestFiveShortPausesPrecedeTheWholeSchedule(t *testing.T) {
 	harnesstest.Long(t)
 	simulateLimit(t, always(20*time.Second), func(t *testing.T, s *limitedShop, ep fanout.ID) {
 		msg := s.create("{}")
-		elapse(50 * time.Second)
+		synctest.Sleep(50 * time.Second)
 		s.restart() // the count of pauses is stored
-		elapse(3 * time.Hour)
+		synctest.Sleep(3 * time.Hour)
 		d := s.delivery(msg, ep)
 		must.Equal(t, "status", d.Status, StatusDeadLetter)
 		must.Equal(t, "attempts", len(d.Attempts), 5+4)
@@ -99,7 +99,7 @@ func TestPauseOfOverAMinuteFollowsTheSchedule(t *testing.T) {
 	harnesstest.Long(t)
 	simulateLimit(t, always(61*time.Second), func(t *testing.T, s *limitedShop, ep fanout.ID) {
 		msg := s.create("{}")
-		elapse(3 * time.Hour)
+		synctest.Sleep(3 * time.Hour)
 		must.Equal(t, "attempts", len(s.delivery(msg, ep).Attempts), 4)
 	})
 }
@@ -128,10 +128,10 @@ func TestEndpointStartsAfreshAtNewURL(t *testing.T) {
 			simulateLimit(t, c.limit, func(t *testing.T, s *limitedShop, ep fanout.ID) {
 				s.latency = c.latency
 				s.createMany(600)
-				elapse(c.age)
+				synctest.Sleep(c.age)
 				synctest.Wait()
 				s.changeEndpoint(ep, func(ep *fanout.Endpoint) { ep.Target = targetOf(t, "http://127.0.0.1:9/new") })
-				elapse(3 * time.Second)
+				synctest.Sleep(3 * time.Second)
 				if waiting := s.e.state().Pending(); waiting > 60 { // the refused ones keep their schedule
 					t.Errorf("%d messages wait three seconds after the move", waiting)
 				}

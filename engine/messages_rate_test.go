@@ -2,6 +2,7 @@ package engine
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/harepost/harepost/engine/fanout"
@@ -26,12 +27,12 @@ func TestApplicationRateLimitsEachEndpointWithoutItsOwn(t *testing.T) {
 		// wantRates counts for three seconds. A change takes effect at the next attempt.
 		wantRates := func(what string, settle time.Duration, rates ...int) {
 			t.Helper()
-			elapse(settle)
+			synctest.Sleep(settle)
 			boxes, before := []*postbox{first, second, own}, [3]int{}
 			for i, box := range boxes {
 				before[i] = len(box.received())
 			}
-			elapse(3 * time.Second)
+			synctest.Sleep(3 * time.Second)
 			for i, box := range boxes {
 				if got := len(box.received()) - before[i]; got < 3*rates[i]-1 || got > 3*rates[i]+1 {
 					t.Errorf("%s: endpoint %d got %d requests in 3 s, want %d a second", what, i, got, rates[i])
@@ -47,7 +48,7 @@ func TestApplicationRateLimitsEachEndpointWithoutItsOwn(t *testing.T) {
 		s.setAppRate(4)
 		wantRates("after a change", time.Second, 4, 4, 2)
 		s.setAppRate(0)
-		elapse(2 * time.Second)
+		synctest.Sleep(2 * time.Second)
 		if got := len(first.received()); got != 40 {
 			t.Errorf("without a rate, %d of 40 messages have arrived", got)
 		}
@@ -63,7 +64,7 @@ func TestTaskKeepsToTheApplicationsRate(t *testing.T) {
 		s.setAppRate(1)
 		s.createMany(10)
 		id := s.startTask(fanout.Missing, s.addEndpoint(fanout.Endpoint{Target: box.target}))
-		elapse(3 * time.Second)
+		synctest.Sleep(3 * time.Second)
 		if j := s.job(id); j.Done == 0 || j.Done > 5 {
 			t.Errorf("the task has queued %d resends in 3 s", j.Done)
 		}

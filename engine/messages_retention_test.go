@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/harepost/harepost/engine/command"
@@ -293,7 +294,7 @@ func TestQuotaRefusesNothingWhileHistoryCanBeDropped(t *testing.T) {
 				t.Fatalf("message %d: %v", i, err)
 			}
 			ids = append(ids, created.ID)
-			elapse(time.Second / 30)
+			synctest.Sleep(time.Second / 30)
 		}
 		if s.storedPayload(ids[len(ids)-limit/2/(8<<10)+1]) == "" {
 			t.Error("less than half of the limit is history")

@@ -4,6 +4,7 @@ import (
 	"log/slog"
 	"net/http"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/harepost/harepost/engine/internal/runner"
@@ -23,7 +24,7 @@ func TestPanicOfAnObserverIsAConditionAndHasAnEvent(t *testing.T) {
 		_, err := task.Step(t.Context())
 		must.Equal(t, "the step has failed with its panic", panics.Is(err), true)
 
-		letPass(time.Minute)
+		synctest.Sleep(time.Minute)
 		list := w.conditions.List(condition.Scope{Operator: true})
 		must.Equal(t, "internal errors", list.Totals[condition.InternalError], 1)
 		must.Equal(t, "failed checks", list.Totals[condition.CheckFailed], 1)

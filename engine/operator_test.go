@@ -12,6 +12,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -185,7 +186,7 @@ func TestEventsReportFailingDestination(t *testing.T) {
 			o.Events.FailingAfter = []time.Duration{time.Hour, 3 * time.Hour}
 		})
 		a := w.failing(target, 5)
-		letPass(time.Minute) // of grace
+		synctest.Sleep(time.Minute) // of grace
 		ev := w.arrives(eventBreakerOpened, 1)
 		if ev["account_id"] != a.String() || ev["failing_since"] == nil || ev["failures_last_minute"] == float64(0) {
 			t.Errorf("event %v", ev)
@@ -257,7 +258,7 @@ func TestEventsAboutEventsAreOnlyLogged(t *testing.T) {
 		w := watch(t, box, func(o *Options) { o.BreakerFailures = 1 })
 		w.box.respond(500)
 		w.sendLagEvents(3)
-		letPass(time.Minute) // of grace
+		synctest.Sleep(time.Minute) // of grace
 		awaitCondition(t, "the breaker of the events' lane", func() bool {
 			w.poll()
 			return w.log.count(eventBreakerOpened) > 0
@@ -384,11 +385,11 @@ func TestEventsToACorrectedURLDoNotWaitForTheOldOne(t *testing.T) {
 	withClinic(t, func(o *Options) { o.Events.Target = new(targetOf(t, clinicHost+"/wrong")) }, func(c *clinic) {
 		c.reply("/wrong", replyUnavailable)
 		report := func() Status {
-			letPass(time.Minute) // the operator's account is created
+			synctest.Sleep(time.Minute) // the operator's account is created
 			policy := Policy{MaxAttempts: 20, BaseDelay: time.Hour, MaxDelay: time.Hour, Timeout: time.Second}
 			r, err := c.e.acceptEvent(c.t.Context(), []byte("{}"), policy, "one_subject", nil)
 			c.check(err)
-			letPass(time.Second)
+			synctest.Sleep(time.Second)
 			d, err := c.e.Delivery(c.t.Context(), OperatorAccount, r.ID, ReadOptions{})
 			c.check(err)
 			return d.Status

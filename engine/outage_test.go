@@ -64,8 +64,7 @@ func (s *outageShop) run(d time.Duration, cause transport.Outage, status int, fi
 	if first != nil {
 		first()
 	}
-	time.Sleep(d)
-	synctest.Wait()
+	synctest.Sleep(d)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.tries, s.log.String()

@@ -30,8 +30,7 @@ func TestQStashDuplicatesLastTenMinutes(t *testing.T) {
 		}
 		byID, byContent := func(s *Send) { s.IdempotencyKey = "k" }, func(s *Send) { s.DeduplicateContent = true }
 		firstByID, firstByContent := send(byID), send(byContent)
-		time.Sleep(qstashWindow - time.Second)
-		synctest.Wait()
+		synctest.Sleep(qstashWindow - time.Second)
 		for name, c := range map[string]struct {
 			change          func(*Send)
 			byID, byContent bool // whether it is a duplicate
@@ -53,8 +52,7 @@ func TestQStashDuplicatesLastTenMinutes(t *testing.T) {
 				t.Errorf("by content, %s: %+v", name, r)
 			}
 		}
-		time.Sleep(2 * time.Second)
-		synctest.Wait()
+		synctest.Sleep(2 * time.Second)
 		for _, by := range []func(*Send){byID, byContent} {
 			if fresh, again := send(by), send(by); fresh.Duplicate || again.ID != fresh.ID {
 				t.Errorf("after ten minutes: %+v, and then %+v", fresh, again)

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -31,11 +32,11 @@ var errRefusedByTest = errors.New("refused by the test")
 // replaceLog must be called in simulated time. The engine's goroutines are then asleep, and each takes
 // one of these two locks before it reads the field again.
 func replaceLog(e *Engine, l core.Log) {
-	elapse(0)
+	synctest.Sleep(0)
 	e.core.Log = l
 	e.run.WriteMetrics(io.Discard)
 	e.dispatcher().Wake()
-	elapse(0)
+	synctest.Sleep(0)
 }
 
 func refuse(e *Engine, kind command.Kind, allowed int64, err error) *refusingLog {
@@ -121,7 +122,7 @@ func TestInterruptedDeletionOfQueueFinishesByItself(t *testing.T) {
 			ctx, cancel := context.WithCancel(t.Context())
 			cancel()
 			_, _ = s.e.Queues().Delete(ctx, s.a, "q", true)
-			elapse(0)
+			synctest.Sleep(0)
 			jobs, _ := s.e.Jobs().List(s.a)
 			wantDeleted(t, s.e, jobs[0])
 		})
@@ -151,7 +152,7 @@ func TestQueueInDeletionRefusesWhatItWouldCancel(t *testing.T) {
 		}
 		replay, err := s.e.Jobs().Start(ctx, s.a, JobReplay, Filter{}, 0)
 		s.check(err)
-		elapse(2 * time.Minute)
+		synctest.Sleep(2 * time.Minute)
 		must.Equal(t, "the stalled jobs, without the waiting replay", stalledJobs(s.e, s.a), []string{j.ID.String()})
 
 		log.allowed.Store(1 << 20)
@@ -170,7 +171,7 @@ func TestCanceledDeletionLeavesQueuePausedWithTheRest(t *testing.T) {
 		succeeds(t)(s.e.Jobs().CancelJob(t.Context(), s.a, j.ID))
 		log.allowed.Store(1 << 20)
 		enqueue(t, s.e, s.a, target, 1, nil)
-		elapse(time.Minute)
+		synctest.Sleep(time.Minute)
 		const left = deletedBacklog - command.MaxControlled + 1
 		if q, err := s.e.Queues().Get(s.a, "q"); err != nil || !q.Paused || q.Lag != left {
 			t.Fatalf("%+v, %v", q, err)

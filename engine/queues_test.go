@@ -162,8 +162,7 @@ func TestPausedQueueStartsNoAttempt(t *testing.T) {
 			a = newAccount(t, e)
 			ids := enqueue(t, e, a, target, 50, nil)
 			for range 2 {
-				time.Sleep(5 * time.Second)
-				synctest.Wait()
+				synctest.Sleep(5 * time.Second)
 				if items := e.dispatcher().Counts().Items; starts.Load() != 1 || items != 0 {
 					t.Fatalf("postponed %t: %d attempts have started, and the scheduler holds %d", postponed, starts.Load(), items)
 				}

@@ -3,6 +3,7 @@ package engine
 import (
 	"fmt"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/harepost/harepost/engine/fanout"
@@ -159,7 +160,7 @@ func TestBulkReplaySendsMessagesFromBeforeTheOrderFirst(t *testing.T) {
 			s.drain()
 			s.setPaused(ep, true)
 			s.startTask(fanout.Attempted, ep)
-			elapse(5 * time.Second)
+			synctest.Sleep(5 * time.Second)
 			s.setPaused(ep, false)
 			s.wantInOrder(box, older+1, older+1)
 		})

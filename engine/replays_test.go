@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/harepost/harepost/engine/command"
@@ -153,7 +154,7 @@ func TestChangeJobReplaysInOrderAndMovesWaitingDeliveriesFirst(t *testing.T) {
 					s.postOnce(fmt.Sprint("/404/0/", i), func(send *Send) { order(i, send) })
 				}
 				toOldURL, id := s.requested(1, ""), s.startMove("/404", "/200")
-				elapse(550 * time.Millisecond)
+				synctest.Sleep(550 * time.Millisecond)
 				s.keep()
 				j := awaitJob(t, s.e, s.a, id)
 				s.drain()
@@ -177,7 +178,7 @@ func TestChangeJobChangesEachDeliveryOnceIfItFailsMeanwhile(t *testing.T) {
 			})
 		}
 		s.keep()
-		elapse(due.Sub(s.e.Now()) - 350*time.Millisecond)
+		synctest.Sleep(due.Sub(s.e.Now()) - 350*time.Millisecond)
 		j, err := s.e.Jobs().StartChange(t.Context(), s.a, Filter{}, &Change{From: s.at(1, "/404/0"), Target: s.at(1, "/404/0/v2"), Replay: true}, 10)
 		s.check(err)
 		j = awaitJob(t, s.e, s.a, j.ID)

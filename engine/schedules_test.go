@@ -83,7 +83,7 @@ func withPlanner(t *testing.T, start string, change func(*Options), test func(*t
 }
 
 // settleRuns lets the engine notice its clock, and repeat what it has postponed.
-func settleRuns() { letPass(1100 * time.Millisecond) }
+func settleRuns() { synctest.Sleep(1100 * time.Millisecond) }
 
 func (p *planner) stepTo(at string) {
 	p.clock.set(time.Until(stamp(at)))
@@ -206,9 +206,9 @@ func TestScheduleRunsAtItsTimeAndNotBefore(t *testing.T) {
 		p.put("prompt", "0 9 * * *")
 		p.store("delayed", p.send(), time.Hour, func(s *ScheduleSettings) { s.Cron = "0 9 * * *" })
 		due := stamp("2027-01-01 09:00Z")
-		letPass(due.Sub(p.clock.now()) - time.Millisecond)
+		synctest.Sleep(due.Sub(p.clock.now()) - time.Millisecond)
 		p.expect("prompt", "", 0, 0)
-		letPass(time.Millisecond)
+		synctest.Sleep(time.Millisecond)
 		p.expect("prompt", "01 09:00", 0, 0)
 		settleRuns()
 		must.Equal(t, "status of the last run", p.get("prompt").Recent[0].Status, StatusDelivered)
@@ -300,7 +300,7 @@ func TestRunIsSkippedWhileAnyIsPendingBesideManualOnes(t *testing.T) {
 			p.egress.failing.Store(fails)
 			id, err := p.e.Schedules().RunNow(t.Context(), p.a, "job")
 			must.NoError(t, err)
-			letPass(100 * time.Millisecond)
+			synctest.Sleep(100 * time.Millisecond)
 			return id
 		}
 		for _, start := range []func() DeliveryID{
@@ -614,7 +614,7 @@ func TestSchedulesContinueAfterAWrongClockIsCorrected(t *testing.T) {
 			wrongBy(-48 * time.Hour)
 			must.Equal(t, "next times, without the one that has run", p.get("daily").Upcoming[:2], []time.Time{stamp("2027-01-01 09:00Z"), stamp("2027-01-03 09:00Z")})
 			wrongBy(-oneYear) // the engine keeps its own time
-			letPass(2 * time.Minute)
+			synctest.Sleep(2 * time.Minute)
 			for _, id := range []string{"daily", "created meanwhile"} {
 				if s := p.get(id); !s.Recent[0].PlannedAt.Equal(stamp("2027-01-01 09:00Z")) || s.Recent[0].Outcome != record.RunMade {
 					t.Errorf("%s has the runs %+v", id, s.Recent)

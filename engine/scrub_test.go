@@ -140,14 +140,12 @@ func TestErasedDataLeavesTheDiskUnasked(t *testing.T) {
 				if c.restart {
 					s.restart()
 				}
-				time.Sleep(2 * time.Minute)
-				synctest.Wait()
+				synctest.Sleep(2 * time.Minute)
 				if age := s.e.scrubber.Age(); age == 0 || len(s.filesWith(secret)) == 0 {
 					t.Fatalf("age %s; an erasure alone must not cause a scrub", age)
 				}
 				s.skip(c.within)
-				time.Sleep(2 * time.Minute)
-				synctest.Wait()
+				synctest.Sleep(2 * time.Minute)
 				if age, left := s.e.scrubber.Age(), s.filesWith(secret); age > 0 || len(left) > 0 {
 					t.Errorf("age %s; the payload is still in %v", age, left)
 				}
@@ -162,10 +160,10 @@ func TestScrubThatWaitsForABackupIsStalledOnlyWhenOverdue(t *testing.T) {
 		s := newShop(t, nil)
 		erasures["expunged"](s, s.create("secret"))
 		s.e.backups.unscrubbed.Store(1) // as during a download
-		elapse(2 * time.Minute)
+		synctest.Sleep(2 * time.Minute)
 		for _, overdue := range []bool{false, true} {
 			s.skip(13 * time.Hour)
-			elapse(10 * time.Minute)
+			synctest.Sleep(10 * time.Minute)
 			if cause, stalled := stalledTasks(s.e)["scrub"]; stalled != overdue {
 				t.Errorf("after %s the condition says %q", s.e.scrubber.Age(), cause)
 			}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/harepost/harepost/internal/condition"
@@ -42,7 +43,7 @@ func TestServerThatFallsBehindAtItsLimitWarnsOnce(t *testing.T) {
 		run := func(seconds int) {
 			for range seconds {
 				c.spread(2, takes(10*time.Second))
-				letPass(time.Second)
+				synctest.Sleep(time.Second)
 			}
 		}
 		run(80)
@@ -63,7 +64,7 @@ func TestServerThatFallsBehindAtItsLimitWarnsOnce(t *testing.T) {
 		}) {
 			t.Errorf("no late delivery names the limit: %+v", c.warnings())
 		}
-		letPass(2 * time.Minute)
+		synctest.Sleep(2 * time.Minute)
 		if slices.ContainsFunc(c.warnings(), isServerBehind) || c.e.state().Pending() == 0 {
 			t.Errorf("while %d deliveries drain, the warnings are %+v", c.e.state().Pending(), c.warnings())
 		}
@@ -95,7 +96,7 @@ func TestServerIsNotBehindUnlessMoreSlotsWouldHelp(t *testing.T) {
 			withFewSlots(t, func(t *testing.T, c *company) {
 				for second := range 240 {
 					act(c, second)
-					letPass(time.Second)
+					synctest.Sleep(time.Second)
 					if second%5 == 0 && slices.ContainsFunc(c.warnings(), isServerBehind) {
 						t.Fatalf("after %d s, the warnings are %+v", second, c.warnings())
 					}
@@ -116,7 +117,7 @@ func TestServerIsBehindWhileBatchesExceedItsSlots(t *testing.T) {
 				c.spread(120, takes(10*time.Second))
 			}
 			c.spread(3, works, tomorrow)
-			letPass(time.Second)
+			synctest.Sleep(time.Second)
 			if isBehind := slices.ContainsFunc(c.warnings(), isServerBehind); second >= 190 && second < 270 && !isBehind || second >= 400 && isBehind {
 				t.Fatalf("after %d s, the warnings are %+v", second, c.warnings())
 			}

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -48,7 +49,7 @@ func TestCancellationAfterAMinuteOfBatchesWritesOnlyTheLastSeconds(t *testing.T)
 		const perSecond = 500
 		var last DeliveryID
 		for range 60 {
-			letPass(time.Second)
+			synctest.Sleep(time.Second)
 			last = i.batch(perSecond)
 		}
 		before := i.e.state().InMemory()
@@ -64,11 +65,11 @@ func TestCancellationAfterAMinuteOfBatchesWritesOnlyTheLastSeconds(t *testing.T)
 func TestOnlyALargeBacklogLeavesTheMemoryOfAnIdleServer(t *testing.T) {
 	withStalledImport(t, func(t *testing.T, i stalledImport) {
 		i.batch(100)
-		letPass(20 * time.Second)
+		synctest.Sleep(20 * time.Second)
 		i.batch(3000)
-		letPass(9 * time.Second)
+		synctest.Sleep(9 * time.Second)
 		must.Equal(t, "a few old and many recent deliveries in memory", i.e.state().InMemory(), 3100)
-		letPass(3 * time.Second)
+		synctest.Sleep(3 * time.Second)
 		must.Equal(t, "deliveries of a backlog in memory", i.e.state().InMemory(), 0)
 		list, _, err := i.e.Destinations().List(i.a, DestinationQuery{Limit: 1})
 		must.NoError(t, err)
@@ -80,9 +81,9 @@ func TestBurstLeavesTheMemorySoonerWithItsLastPart(t *testing.T) {
 	withStalledImport(t, func(t *testing.T, i stalledImport) {
 		for range 3 {
 			i.batch(burstDeliveries * 2 / 5)
-			letPass(time.Second)
+			synctest.Sleep(time.Second)
 		}
-		letPass((burstSeconds + 1) * time.Second)
+		synctest.Sleep((burstSeconds + 1) * time.Second)
 		must.Equal(t, "deliveries in memory", i.e.state().InMemory(), 0)
 	})
 }
@@ -98,7 +99,7 @@ func TestBacklogStaysInMemoryOnAFullDisk(t *testing.T) {
 			return nil
 		}))
 		must.Equal(t, "deliveries in memory on a full disk", i.e.state().InMemory(), 3000)
-		letPass(12 * time.Second)
+		synctest.Sleep(12 * time.Second)
 		must.Equal(t, "deliveries in memory once it has space", i.e.state().InMemory(), 0)
 	})
 }
@@ -113,7 +114,7 @@ func TestSettleLetsOtherWorkRunAfterEachSmallBatch(t *testing.T) {
 			_, err := machine{i.e}.Settle()
 			settled <- err
 		}()
-		letPass(time.Millisecond) // Settle is next
+		synctest.Sleep(time.Millisecond) // Settle is next
 		written := 0
 		c.tasks <- applierCall{func() error { written = 3000 - i.e.state().InMemory(); return nil }, make(chan error, 1)}
 		close(resume)
@@ -162,7 +163,7 @@ func TestOtherRouteDoesNotWaitBehindABacklogToPathsWithIDs(t *testing.T) {
 			s.Target, s.NotBefore = targetOf(c.t, clinicHost+path), time.Now().Add(delay)
 			sent, err := c.e.Send(c.t.Context(), c.a, s)
 			c.check(err)
-			letPass(delay + time.Second)
+			synctest.Sleep(delay + time.Second)
 			d, err := c.e.Delivery(c.t.Context(), c.a, sent.ID, ReadOptions{})
 			c.check(err)
 			must.Equal(c.t, "arrival at "+path, d.Status == StatusDelivered, arrives)
@@ -203,7 +204,7 @@ func TestNoticeCountsEachPausedPathUpToItsBound(t *testing.T) {
 			for range n / 1000 {
 				i.batch(1000)
 			}
-			letPass(20 * time.Second)
+			synctest.Sleep(20 * time.Second)
 		}
 		wantNotices := func(want ...string) {
 			t.Helper()
@@ -219,7 +220,7 @@ func TestNoticeCountsEachPausedPathUpToItsBound(t *testing.T) {
 		wantNotices("/a is paused; 66,000 deliveries wait.", "/b is paused; 3,000 deliveries wait.")
 		i.batch(1)
 		wantNotices("/a is paused; 66,000 deliveries wait.", "/b is paused; 3,000 deliveries wait.") // the count is reused
-		letPass(3 * time.Second)
+		synctest.Sleep(3 * time.Second)
 		wantNotices("/a is paused; 66,000 deliveries wait.", "/b is paused; 3,001 deliveries wait.")
 
 		importTo("/a", 200_000)

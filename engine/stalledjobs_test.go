@@ -3,6 +3,7 @@ package engine
 import (
 	"net/http"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/harepost/harepost/engine/command"
@@ -34,10 +35,10 @@ func TestFailingJobIsStalledAlsoAfterRestartUntilItIsCanceled(t *testing.T) {
 		j.Change = &Change{SetHeaders: []Header{{Name: "A"}}} // without its sealed value, which fails each step
 		s.check(s.e.core.Propose(t.Context(), s.e.core.Term(), command.AppendPutJob(nil, &j)))
 		s.e.jobs.Wake()
-		elapse(30 * time.Second)
+		synctest.Sleep(30 * time.Second)
 		must.Equal(t, "after a few failures", stalledJobs(s.e, s.a), nil)
 
-		elapse(time.Minute)
+		synctest.Sleep(time.Minute)
 		before := jobConditions(s.e, s.a)
 		if len(before) != 1 || before[0].Count != 7 || !before[0].Since.Equal(j.UpdatedAt) || before[0].Command != "harepost jobs get "+j.ID.String() {
 			t.Fatalf("%+v", before)
@@ -45,7 +46,7 @@ func TestFailingJobIsStalledAlsoAfterRestartUntilItIsCanceled(t *testing.T) {
 		must.Equal(t, "for another account", stalledJobs(s.e, newAccount(t, s.e)), nil)
 		must.Equal(t, "stalled tasks", s.e.conditions.Local().Totals[condition.TaskStalled], 0)
 		s.restart()
-		elapse(0)
+		synctest.Sleep(0)
 		must.Equal(t, "after a restart", jobConditions(s.e, s.a), before)
 
 		succeeds(t)(s.e.Jobs().CancelJob(t.Context(), s.a, j.ID))
@@ -61,10 +62,10 @@ func TestJobThatWaitsForItsRateOrForSpaceIsNotStalled(t *testing.T) {
 		expired(t, s.e, s.a, target, 200)
 		j, err := s.e.Jobs().Start(t.Context(), s.a, JobReplay, Filter{}, 1)
 		s.check(err)
-		elapse(90 * time.Second)
+		synctest.Sleep(90 * time.Second)
 		must.Equal(t, "at its rate", stalledJobs(s.e, s.a), nil)
 		refuse(s.e, command.KindControl, 0, ErrStorageFull)
-		elapse(90 * time.Second)
+		synctest.Sleep(90 * time.Second)
 		must.Equal(t, "without space", []any{stalledJobs(s.e, s.a), s.job(j.ID).Status}, []any{[]string(nil), JobRunning})
 	})
 }
@@ -89,7 +90,7 @@ func TestJobIsStalledWhileAStepHangs(t *testing.T) {
 		replaceLog(s.e, hangingLog{s.e.core.Log, release})
 		j, err := s.e.Jobs().Start(t.Context(), s.a, JobCancel, Filter{}, 0)
 		s.check(err)
-		elapse(11 * time.Minute)
+		synctest.Sleep(11 * time.Minute)
 		stalled := stalledJobs(s.e, s.a)
 		close(release)
 		s.awaitJobs()
@@ -104,10 +105,10 @@ func TestFailingErasureIsStalledUntilItResumes(t *testing.T) {
 		msg := s.create("secret")
 		log := refuse(s.e, command.KindErase, 0, errRefusedByTest)
 		s.check(s.e.Catalog().DeleteApp(t.Context(), s.a, "shop"))
-		elapse(2 * time.Minute)
+		synctest.Sleep(2 * time.Minute)
 		must.Equal(t, "while it fails", stalledJobs(s.e, s.a), []string{"erasure of " + fanout.AppPrefix.Format(s.app)})
 		log.allowed.Store(1 << 20)
-		elapse(2 * time.Second)
+		synctest.Sleep(2 * time.Second)
 		must.Equal(t, "afterwards", []any{stalledJobs(s.e, s.a), s.holdsPayload(msg)}, []any{[]string(nil), false})
 	})
 }
@@ -126,7 +127,7 @@ func TestMalformedErasureOfOneAccountStopsNoOther(t *testing.T) {
 		s.check(s.e.core.Propose(t.Context(), s.e.core.Term(), command.AppendRecords(nil, &c)))
 		s.deleteAppRecord(record.Erasure{App: s.app, At: msg})
 		s.restart()
-		elapse(2 * time.Minute)
+		synctest.Sleep(2 * time.Minute)
 		must.Equal(t, "the payload is left", s.holdsPayload(msg), false)
 		must.Equal(t, "the conditions", []int{len(stalledJobs(s.e, first.a)), len(stalledJobs(s.e, s.a))}, []int{1, 0})
 	})

@@ -276,8 +276,7 @@ func TestSendsDoNotWaitBehindStreams(t *testing.T) {
 			ids = append(ids, r.ID)
 			time.Sleep(200 * time.Millisecond)
 		}
-		time.Sleep(time.Minute)
-		synctest.Wait()
+		synctest.Sleep(time.Minute)
 		for _, id := range ids {
 			if wait := await(t, s.e, s.a, id).Attempts[0].StartedAt.Sub(id.Time()); wait > time.Second {
 				t.Fatalf("a first attempt has waited for %v", wait)

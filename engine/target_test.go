@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -193,7 +194,7 @@ func TestServiceNameIsAdvisedToTrustedAccountsButNotToCustomers(t *testing.T) {
 				s.check(err)
 				ep := s.addEndpoint(fanout.Endpoint{Target: targetOf(t, clinicHost+"/endpoint")})
 				send, message := r.send(r.job("unresolved")), s.create(`"unresolved"`)
-				letPass(time.Minute)
+				synctest.Sleep(time.Minute)
 				if got := r.get(send).Attempts[0].Error; strings.HasSuffix(got, "write it as orders.billing.svc") != trusted {
 					t.Errorf("a send has the error %q", got)
 				}

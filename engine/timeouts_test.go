@@ -6,6 +6,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/harepost/harepost/internal/condition"
@@ -70,7 +71,7 @@ func TestManyTimeoutsAtAHostAdviseParallelism(t *testing.T) {
 			return found[0]
 		}
 		send(300, 25)
-		letPass(2 * time.Minute)
+		synctest.Sleep(2 * time.Minute)
 		if found := failing(); !advisesParallelism(c) || !strings.Contains(found.Cause, "attempts have timed out within a minute") {
 			c.t.Errorf("the condition is %+v", found)
 		}
@@ -78,7 +79,7 @@ func TestManyTimeoutsAtAHostAdviseParallelism(t *testing.T) {
 
 		c.configure("", DestinationChange{Parallelism: new(16)})
 		must.Equal(c.t, "the next command", failing().Command, "harepost destinations set --parallelism 8 "+clinicHost)
-		letPass(time.Hour)
+		synctest.Sleep(time.Hour)
 		must.Equal(c.t, "advice after the timeouts have ended", advisesParallelism(c), false)
 	})
 }
@@ -87,7 +88,7 @@ func TestFirstTimeoutsOfABurstThatIsLimitedRaiseNoWarning(t *testing.T) {
 	withOrders(t, oneWorker(0), func(c *clinic, send func(int, int)) {
 		send(80, 25)
 		for range 18 {
-			letPass(10 * time.Second)
+			synctest.Sleep(10 * time.Second)
 			must.Equal(c.t, "advice", advisesParallelism(c), false)
 		}
 	})
@@ -103,7 +104,7 @@ func TestPayloadsThatHangBringNoAdviceOnParallelism(t *testing.T) {
 	withOrders(t, everyFifthHangs, func(c *clinic, send func(int, int)) {
 		for range 90 {
 			send(4, 25)
-			letPass(2 * time.Second)
+			synctest.Sleep(2 * time.Second)
 			must.Equal(c.t, "advice", advisesParallelism(c), false)
 		}
 	})
@@ -117,7 +118,7 @@ func TestDeadLettersOfManyTimeoutsAdviseParallelismAndNotMoreAttempts(t *testing
 					return &Policy{MaxAttempts: 5, BaseDelay: time.Second, MaxDelay: time.Hour, Timeout: ordersTimeout}, nil
 				}))
 				send(orders, 5)
-				letPass(5 * time.Minute)
+				synctest.Sleep(5 * time.Minute)
 				found := c.conditionsOf(condition.DeadLetters)[0]
 				if strings.Contains(found.Advice, "--parallelism") != wantsParallelism || strings.Contains(found.Command, "--max-attempts") == wantsParallelism {
 					c.t.Errorf("the condition is %+v", found)

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -84,7 +85,7 @@ func TestTraceCoversAcceptanceAndAttempts(t *testing.T) {
 			settleRuns()
 			p.egress.failing.Store(false)
 			p.reopen()
-			letPass(time.Minute)
+			synctest.Sleep(time.Minute)
 		}, []string{"POST < accept send type=500", "POST ~ accept send resend_count=1", "accept send < caller"}},
 
 		"an unsampled trace is neither stored nor recorded": {func(p *planner) {

@@ -132,7 +132,7 @@ func TestHangingJobsThatFillTheirRouteAreReported(t *testing.T) {
 			r.send(s)
 		}
 		good := r.send(r.job("good"))
-		letPass(2 * time.Minute)
+		synctest.Sleep(2 * time.Minute)
 		found := r.e.conditions.Watch().Conditions
 		if len(found) != 1 || found[0].Kind != condition.DestinationBehind || !strings.HasSuffix(found[0].Command, "--parallelism 320") {
 			t.Errorf("the conditions are %+v, and a good job waits for %q", found, r.get(good).WaitingFor)
@@ -149,12 +149,12 @@ func TestFailingJobsDoNotDelayTheOthersOfTheirRoute(t *testing.T) {
 					r.send(r.job(failure))
 					good, sent := fmt.Sprint("good ", i), time.Now()
 					r.send(r.job(good))
-					letPass(400 * time.Millisecond)
+					synctest.Sleep(400 * time.Millisecond)
 					r.wantArrivals(good, 1, sent)
 				}
 				sent := time.Now()
 				r.sendV1("good of /v1", 1)
-				letPass(time.Second)
+				synctest.Sleep(time.Second)
 				r.wantArrivals("good of /v1", 1, sent)
 			})
 		})
@@ -169,7 +169,7 @@ func TestJobsToAClosedPortFailOnTimeAndAreReported(t *testing.T) {
 			s.FailureCallback = &Callback{Target: targetOf(t, "http://127.0.0.1:10/failed"), Method: "POST", Policy: s.Policy}
 			r.send(s)
 		}
-		letPass(5 * time.Second)
+		synctest.Sleep(5 * time.Second)
 		r.wantArrivals("closed", 4*60, sent.Add(3*time.Second))
 		r.wantArrivals("/failed", 60, sent.Add(3*time.Second))
 
@@ -199,7 +199,7 @@ func TestJobsPassTheWaitsOfSendsToTheirURL(t *testing.T) {
 				}
 				withJobRoute(t, replicate, func(t *testing.T, r *jobRoute) {
 					held := r.sendV1(failure, 60)
-					letPass(time.Second)
+					synctest.Sleep(time.Second)
 					due := time.Now().Add(4 * time.Second)
 					dead, moved, retried, reported := r.job("500 replayed"), r.job("moved"), r.job("500 retried"), r.job("reported")
 					dead.Policy.MaxAttempts, moved.NotBefore, retried.RetryDelay, retried.Policy.MaxAttempts = 1, due.Add(time.Hour), "4000", 2
@@ -216,7 +216,7 @@ func TestJobsPassTheWaitsOfSendsToTheirURL(t *testing.T) {
 						}
 						r.send(s)
 					}
-					switch letPass(time.Second); event {
+					switch synctest.Sleep(time.Second); event {
 					case "restart":
 						must.NoError(t, r.e.Close())
 						r.e = openEngine(t, r.o)
@@ -227,10 +227,10 @@ func TestJobsPassTheWaitsOfSendsToTheirURL(t *testing.T) {
 					if event != "nothing" { // the scheduler has forgotten the wait
 						held = r.sendV1(failure, 60)
 					}
-					letPass(time.Until(due))
+					synctest.Sleep(time.Until(due))
 					succeeds(t)(r.e.Replay(t.Context(), r.a, deadID))
 					succeeds(t)(r.e.Jobs().Change(t.Context(), r.a, movedID, &Change{NextAttemptAt: due}))
-					letPass(900 * time.Millisecond)
+					synctest.Sleep(900 * time.Millisecond)
 					for key, n := range map[string]int{"delayed": 27, "queued": 3, "moved": 1, "500 replayed": 2, "500 retried": 2, "/job?done": 1} {
 						r.wantArrivals(key, n, due)
 					}
@@ -247,10 +247,10 @@ func TestRunsOfAQStashScheduleAreJobs(t *testing.T) {
 		r.putSchedule(r.job("429 run"))
 		r.sendV1("429", 1)
 		for i := range 2 {
-			letPass(time.Second)
+			synctest.Sleep(time.Second)
 			sent := time.Now()
 			succeeds(t)(r.e.Schedules().RunNow(t.Context(), r.a, "nightly"))
-			letPass(time.Second)
+			synctest.Sleep(time.Second)
 			r.wantArrivals("429 run", i+1, sent)
 		}
 	})
@@ -277,13 +277,13 @@ func TestJobsObeyPausesAndLimits(t *testing.T) {
 			r.send(r.job("limited " + path))
 			r.sendV1("limited "+path, 2)
 			last := r.send(r.job("limited " + path))
-			letPass(5 * time.Second)
+			synctest.Sleep(5 * time.Second)
 			must.Equal(t, "a paused job waits for", r.get(last).WaitingFor, "paused")
 			configure(path, DestinationChange{Paused: new(false)})
 			resumed := time.Now()
-			letPass(500 * time.Millisecond)
+			synctest.Sleep(500 * time.Millisecond)
 			must.Equal(t, "a limited job waits for", r.get(last).WaitingFor, "rate")
-			letPass(5 * time.Second)
+			synctest.Sleep(5 * time.Second)
 			r.wantArrivals("limited "+path, 4, resumed.Add(2900*time.Millisecond)) // a rate allows a small burst
 			configure(path, DestinationChange{Rate: new(0.0)})
 		}
@@ -293,7 +293,7 @@ func TestJobsObeyPausesAndLimits(t *testing.T) {
 			s.Flow, s.Policy.MaxAttempts = Flow{Key: "f", Parallelism: 2}, 1
 			r.send(s)
 		}
-		letPass(5 * time.Second)
+		synctest.Sleep(5 * time.Second)
 		r.wantArrivals("timeout of a flow", 4, sent.Add(2*time.Second))
 	})
 }
@@ -330,7 +330,7 @@ func TestAttemptNamesItsTimeoutAndHowToRaiseIt(t *testing.T) {
 			} else {
 				id = r.send(s)
 			}
-			letPass(timeout + time.Second)
+			synctest.Sleep(timeout + time.Second)
 			must.Equal(t, "the error", r.get(id).Attempts[0].Error, named+want)
 		}
 		f(false, false, 1500*time.Millisecond, "1.5 s; raise the send's delivery.timeout_ms (--attempt-timeout)")
@@ -344,7 +344,7 @@ func TestAttemptNamesItsTimeoutAndHowToRaiseIt(t *testing.T) {
 		s.addApp()
 		ep := s.addEndpoint(fanout.Endpoint{Target: targetOf(t, clinicHost+"/endpoint")})
 		message := s.create(`"timeout of a message"`)
-		letPass(time.Minute)
+		synctest.Sleep(time.Minute)
 		if got := s.delivery(message, ep).Attempts[0].Error; !strings.HasPrefix(got, named) || !strings.HasSuffix(got, "; respond before doing slow work") {
 			t.Errorf("a message's attempt has the error %q", got)
 		}
@@ -354,7 +354,7 @@ func TestAttemptNamesItsTimeoutAndHowToRaiseIt(t *testing.T) {
 func TestConnectThatTimesOutAdvisesNoLongerTimeout(t *testing.T) {
 	withJobRoute(t, nil, func(t *testing.T, r *jobRoute) {
 		id := r.send(r.job("off"))
-		letPass(time.Minute)
+		synctest.Sleep(time.Minute)
 		must.Equal(t, "the error", r.get(id).Attempts[0].Error,
 			"timeout: no connection within the timeout of 2 s; check that the receiver's machine is running, and that no firewall drops the connection")
 	})

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/harepost/harepost/internal/condition"
@@ -21,7 +22,7 @@ func withCompany(t *testing.T, test func(*company), changes ...func(*Options)) {
 func (c *company) perform(a act, submit func(string, ...func(*Send)), seconds int) {
 	for second := range seconds {
 		a(c, submit, second)
-		letPass(time.Second)
+		synctest.Sleep(time.Second)
 	}
 }
 
@@ -102,14 +103,14 @@ func TestLagEndsOnlyWhenItsDestinationHasCaughtUp(t *testing.T) {
 		grows := afterLimit(DestinationChange{Parallelism: new(1)}, steady(1, takes(2*time.Second)))
 		c.perform(grows, c.submit, 200)
 		must.Equal(c.t, "the messages of a growing backlog", len(c.lagMessages()), 1)
-		letPass(150 * time.Second)
+		synctest.Sleep(150 * time.Second)
 		must.Equal(c.t, "the messages while it drains", len(c.lagMessages()), 1)
-		letPass(90 * time.Second)
+		synctest.Sleep(90 * time.Second)
 		must.Equal(c.t, "the end", c.lagMessages()[1], "Ended: deliveries have caught up. See `harepost status`.")
 
 		c.perform(grows, c.submit, 200)
 		c.limit(DestinationChange{Paused: new(true)})
-		letPass(time.Minute)
+		synctest.Sleep(time.Minute)
 		want := fmt.Sprintf("Ended: the destination that lagged is paused or failing. %d deliveries wait now. See `harepost status`.", c.e.state().PendingOf(c.a))
 		must.Equal(c.t, "the end by a pause", c.lagMessages()[3], want)
 	}, func(o *Options) { o.Events.Lag = time.Minute })
@@ -124,7 +125,7 @@ func TestDestinationHasTheAgeOfItsQueues(t *testing.T) {
 			return list
 		}
 		must.Equal(c.t, "the age", waiting()[0].OldestDueAge(time.Now()).Round(time.Minute), 5*time.Minute)
-		letPass(102 * time.Second)
+		synctest.Sleep(102 * time.Second)
 		must.Equal(c.t, "waiting destinations once the last job runs", len(waiting()), 0)
 	})
 }
@@ -161,10 +162,10 @@ func TestWarningDoesNotWaitBehindAnOlderEvent(t *testing.T) {
 				simulate(t, func(t *testing.T) {
 					c := newCompany(t, hasFailover)
 					c.locked(func() { c.chatRefuses = func(ev chatEvent) bool { return ev.Type == tc.older } })
-					letPass(time.Second)
+					synctest.Sleep(time.Second)
 					c.sendEvents(tc.older)
-					for letPass(10 * time.Minute); time.Until(c.storedEvents(StatusRetrying)[0].NextAttemptAt) < time.Minute; {
-						letPass(time.Minute)
+					for synctest.Sleep(10 * time.Minute); time.Until(c.storedEvents(StatusRetrying)[0].NextAttemptAt) < time.Minute; {
+						synctest.Sleep(time.Minute)
 					}
 					planned := c.storedEvents(StatusRetrying)[0].NextAttemptAt
 					c.locked(func() {
@@ -176,7 +177,7 @@ func TestWarningDoesNotWaitBehindAnOlderEvent(t *testing.T) {
 					if hasFailover {
 						c.interrupt()
 					}
-					letPass(15 * time.Second)
+					synctest.Sleep(15 * time.Second)
 					if got := c.messages(); !slices.Equal(got, tc.want) {
 						t.Fatalf("the chat has %q", got)
 					}
@@ -196,9 +197,9 @@ func TestEventIsNotCanceledAfterItsFirstAttempt(t *testing.T) {
 	withCompany(t, func(c *company) {
 		want := []string{"destination.breaker_opened", "condition.raised"}
 		c.locked(func() { c.chatPause = 20 * time.Second })
-		letPass(time.Second)
+		synctest.Sleep(time.Second)
 		c.sendEvents(want...)
-		letPass(time.Minute)
+		synctest.Sleep(time.Minute)
 		must.Equal(c.t, "the chat", c.messages(), want)
 		c.locked(func() { must.Equal(c.t, "its attempts", c.chatAttempts, 3) })
 	})
@@ -216,12 +217,12 @@ func TestLaterTimeWithdrawsTheAdditionalAttempt(t *testing.T) {
 				for _, change := range []*Change{{NextAttemptAt: time.Now(), KeepRetries: true}, {NextAttemptAt: later}} {
 					_, err := c.e.Jobs().StartChange(t.Context(), c.a, Filter{}, change, 0)
 					c.check(err)
-					letPass(time.Second)
+					synctest.Sleep(time.Second)
 				}
 				c.interrupt()
 				c.locked(func() { c.isDown = false })
 				c.limit(DestinationChange{Paused: new(false)})
-				letPass(21 * time.Minute)
+				synctest.Sleep(21 * time.Minute)
 				page, err := c.e.Deliveries().List(c.a, Filter{Status: StatusDelivered}, DeliveryID{}, 10)
 				c.check(err)
 				must.Equal(t, "delivered", len(page.Deliveries), 3)

@@ -21,12 +21,6 @@ const (
 	oneYear = 365 * oneDay
 )
 
-// letPass lets simulated time pass, and waits for the work that has become due.
-func letPass(d time.Duration) {
-	time.Sleep(d)
-	synctest.Wait()
-}
-
 // A leapingShop is a shop whose clock leaps when it is set. It must run in simulate.
 type leapingShop struct {
 	*shop
@@ -147,7 +141,7 @@ func eachWayToLeap(t *testing.T, change func(*Options), test func(t *testing.T, 
 		t.Run(way, func(t *testing.T) {
 			simulate(t, func(t *testing.T) {
 				s := newLeapingShop(t, change)
-				letPass(time.Second)
+				synctest.Sleep(time.Second)
 				test(t, s, map[string]func(time.Duration){"running": s.clock.set, "restart": s.restartAt, "crash": s.crashAt}[way])
 			})
 		})
@@ -161,9 +155,9 @@ func TestClockAheadDropsNothing(t *testing.T) {
 		before := s.makeTraffic(good, bad)
 		set(oneYear)
 		during := s.makeTraffic(good, bad)
-		letPass(2 * time.Minute)
+		synctest.Sleep(2 * time.Minute)
 		set(oneYear) // a further restart must not trust the sends of the wrong clock
-		letPass(2 * time.Minute)
+		synctest.Sleep(2 * time.Minute)
 		s.expectKept("during the leap", before)
 		s.expectLog("the clock has jumped ahead")
 		s.expectLog("type=clock.leapt")
@@ -171,7 +165,7 @@ func TestClockAheadDropsNothing(t *testing.T) {
 			t.Errorf("the metric shows a leap of %v s", lead)
 		}
 		set(0)
-		letPass(2 * time.Minute)
+		synctest.Sleep(2 * time.Minute)
 		s.expectKept("after the correction", before)
 		s.expectKept("after the correction", during)
 		if n := s.e.Stats().Report(s.a).Totals.Accepted; n != 2 {
@@ -197,7 +191,7 @@ func TestClockAheadDropsNothingWithoutSavedTime(t *testing.T) {
 		s.check(s.opts.FS.RemoveAll("data/clock"))
 		s.restartAt(oneYear)
 		s.makeTraffic(good, bad)
-		letPass(2 * time.Minute)
+		synctest.Sleep(2 * time.Minute)
 		s.expectKept("during the leap", before)
 	})
 }
@@ -215,12 +209,12 @@ func TestRetentionResumesAnHourAfterRealDowntime(t *testing.T) {
 		if r := s.send(good.target, nil); r.CreatedAt.Sub(s.clock.now()).Abs() > time.Second {
 			t.Errorf("a send is dated %s", r.CreatedAt)
 		}
-		letPass(30 * time.Minute)
+		synctest.Sleep(30 * time.Minute)
 		s.restartAt(oneYear)
-		letPass(29 * time.Minute)
+		synctest.Sleep(29 * time.Minute)
 		s.expectKept("within the hour", before)
 		s.expect(expiring.ID, StatusQueued)
-		letPass(3 * time.Minute)
+		synctest.Sleep(3 * time.Minute)
 		if gone := s.missing(before); len(gone) != 3 {
 			t.Errorf("after the hour, only %v were dropped", gone)
 		}
@@ -243,10 +237,10 @@ func TestClockBehindDropsNothing(t *testing.T) {
 		if time.Until(retry.CreatedAt).Abs() > time.Minute {
 			t.Errorf("a send is dated %s", retry.CreatedAt)
 		}
-		letPass(2 * time.Second)
+		synctest.Sleep(2 * time.Second)
 		s.expectLog("the clock has jumped back")
 		set(0)
-		letPass(2 * time.Minute)
+		synctest.Sleep(2 * time.Minute)
 		s.expectKept("after the correction", during)
 		s.expect(retry.ID, StatusRetrying)
 	})
@@ -276,11 +270,11 @@ func TestWrongClockForgetsNoIdempotencyKey(t *testing.T) {
 				}
 				use("before the leap", 1, false)
 				set(leap)
-				letPass(61 * time.Second)
+				synctest.Sleep(61 * time.Second)
 				use("during the leap", 1, true)
 				use("during the leap", 2, false)
 				set(0)
-				letPass(61 * time.Second)
+				synctest.Sleep(61 * time.Second)
 				use("after the correction", 1, true)
 				use("after the correction", 2, true)
 				use("after the correction", 3, false)
@@ -309,11 +303,11 @@ func TestWrongClockExpiresNothing(t *testing.T) {
 					}).ID)
 					box.status.Store(200)
 					set(leap)
-					letPass(2 * time.Second)
+					synctest.Sleep(2 * time.Second)
 					other := s.send(box.target, nil)
 					s.expect(other.ID, StatusDelivered) // the others do not block it
 					set(0)
-					letPass(2 * time.Minute)
+					synctest.Sleep(2 * time.Minute)
 					for _, id := range ids {
 						if d, err := s.read(id); err != nil || d.Status != StatusDelivered {
 							t.Errorf("a send is %s: %+v, %v", d.Status, d.Attempts, err)
@@ -341,11 +335,11 @@ func TestWrongClockSendsNothingThatHasExpired(t *testing.T) {
 				box.status.Store(200)
 				s.pause(box.target, true)
 				set(leap)
-				letPass(2 * time.Minute)
+				synctest.Sleep(2 * time.Minute)
 				s.pause(box.target, false)
-				letPass(time.Minute)
+				synctest.Sleep(time.Minute)
 				set(0)
-				letPass(time.Minute)
+				synctest.Sleep(time.Minute)
 				d, err := s.read(id)
 				if err != nil || d.Status != StatusDeadLetter || !strings.Contains(d.Attempts[len(d.Attempts)-1].Error, "expired") {
 					t.Errorf("the send is %s, want it expired: %+v, %v", d.Status, d.Attempts, err)
@@ -399,7 +393,7 @@ func TestAttemptsPlannedDuringLeapAreMoved(t *testing.T) {
 
 					set(0)
 					s.pause(paused.target, false)
-					letPass(time.Until(planned.Add(80 * time.Second)))
+					synctest.Sleep(time.Until(planned.Add(80 * time.Second)))
 					for name, id := range due {
 						if d, err := s.read(id); err != nil || d.Status != StatusDelivered {
 							t.Errorf("the %s is %s until %s, %v", name, d.Status, d.NextAttemptAt, err)
@@ -443,7 +437,7 @@ func TestRetryAfterDuringLeapEndsWithTheCorrection(t *testing.T) {
 		s.expect(first.ID, StatusRetrying)
 		s.clock.set(0)
 		second := s.send(target, nil)
-		letPass(6 * time.Second)
+		synctest.Sleep(6 * time.Second)
 		for _, r := range []Receipt{first, second} {
 			if d, err := s.read(r.ID); err != nil || d.Status != StatusDelivered {
 				t.Errorf("a send is %s and waits for %s, %v", d.Status, d.WaitingFor, err)
@@ -488,10 +482,10 @@ func TestFollowerWithWrongClockDropsNothingAsLeader(t *testing.T) {
 			c := newLeapingCluster(t, ahead)
 			before := c.nodes[0].makeTraffic(good, bad)
 			during := c.failOver(t).makeTraffic(good, bad)
-			letPass(2 * time.Minute)
+			synctest.Sleep(2 * time.Minute)
 			c.members[1].follow(t)
 			c.members[0].lead(t)
-			letPass(2 * time.Minute)
+			synctest.Sleep(2 * time.Minute)
 			for _, s := range c.nodes {
 				s.expectKept("clock off by "+ahead.String(), before)
 				s.expectKept("clock off by "+ahead.String(), during)
@@ -512,7 +506,7 @@ func TestNewLeaderRepairsTheLeapOfTheOldLeader(t *testing.T) {
 		r := old.send(bad.target, keyed)
 		old.expect(r.ID, StatusRetrying)
 		s := c.failOver(t)
-		letPass(2 * time.Second)
+		synctest.Sleep(2 * time.Second)
 		if d, err := s.read(r.ID); err != nil || time.Until(d.NextAttemptAt).Round(time.Minute) != time.Hour {
 			t.Errorf("a retry after an hour is due in %s, %v", time.Until(d.NextAttemptAt), err)
 		}
@@ -642,7 +636,7 @@ func TestMessageAcceptedDuringLeapShowsItsCorrectedRetry(t *testing.T) {
 		msg := s.create("{}")
 		s.awaitStatus(msg, ep, StatusRetrying)
 		s.clock.set(0)
-		letPass(5 * time.Second)
+		synctest.Sleep(5 * time.Second)
 		page, err := s.e.History().Destinations(t.Context(), s.a, s.app, msg, fanout.Cursor[fanout.ID]{})
 		s.check(err)
 		if got, want := page.Items[0].Next, s.delivery(msg, ep).NextAttemptAt; !got.Equal(want) || time.Until(got) > 2*time.Hour {
@@ -660,7 +654,7 @@ func TestJobSinceAFutureTimeReachesDeadLettersOfALeap(t *testing.T) {
 		id := s.send(box.target, nil).ID
 		s.expect(id, StatusRejected)
 		s.clock.set(0)
-		letPass(5 * time.Second)
+		synctest.Sleep(5 * time.Second)
 		box.status.Store(200)
 		_, err := s.e.Jobs().Start(t.Context(), s.a, JobReplay, Filter{Since: time.Now().Add(time.Hour)}, 0)
 		s.check(err)

@@ -233,8 +233,7 @@ func TestBatcherRefusesCommandsWhenTermEnds(t *testing.T) {
 		if r.proposed() != inFlight {
 			t.Error("a deferred command was proposed immediately")
 		}
-		time.Sleep(maxDeferral) // the bubble's clock
-		synctest.Wait()
+		synctest.Sleep(maxDeferral) // the bubble's clock
 		if n := r.proposed(); n != inFlight+1 {
 			t.Fatalf("the deferred command was not proposed: %d entries", n)
 		}
@@ -264,8 +263,7 @@ func TestBatcherProposesDeferredCommandAfterFullQueue(t *testing.T) {
 			if err := <-added; err != nil {
 				t.Fatal(err)
 			}
-			time.Sleep(maxDeferral) // the bubble's clock
-			synctest.Wait()
+			synctest.Sleep(maxDeferral) // the bubble's clock
 			if n := r.proposed(); n != i+1 {
 				t.Fatalf("%d entries after %d commands", n, i+1)
 			}
@@ -327,8 +325,7 @@ func TestBatcherSharesEntryWithDeferredCommands(t *testing.T) {
 		if err := b.appendLater(1, proposals(command.KindAttempt, "late")[0]); err != nil {
 			t.Fatal(err)
 		}
-		time.Sleep(maxDeferral) // the bubble's clock
-		synctest.Wait()
+		synctest.Sleep(maxDeferral) // the bubble's clock
 		if len(r.entries) != 2 {
 			t.Errorf("%d entries after it has waited", len(r.entries))
 		}

@@ -75,8 +75,7 @@ func goldenLog(t *testing.T) ([]Entry, image) {
 			t.Fatal(err)
 		}
 		want = append(want, e)
-		time.Sleep(2 * defaultLater) // until it is committed, and the mark written
-		synctest.Wait()
+		synctest.Sleep(2 * defaultLater) // until it is committed, and the mark written
 	}
 	rng := rand.New(rand.NewPCG(5, 5))
 	for i := range 24 {

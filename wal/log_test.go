@@ -241,8 +241,7 @@ func TestIdleLogIsMarkedWithoutASync(t *testing.T) {
 			if err := w.wait(n); err != nil {
 				t.Error(err)
 			}
-			time.Sleep(2 * defaultLater) // until the mark is due
-			synctest.Wait()
+			synctest.Sleep(2 * defaultLater) // until the mark is due
 		}
 		add(1)
 		counting.Store(true)

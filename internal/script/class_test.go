@@ -4,7 +4,6 @@ import (
 	"slices"
 	"testing"
 	"testing/synctest"
-	"time"
 )
 
 func TestOwnersTakeTurnsAndGiveUpAfterTheirWait(t *testing.T) {
@@ -27,8 +26,7 @@ func TestOwnersTakeTurnsAndGiveUpAfterTheirWait(t *testing.T) {
 			c.give(nil)
 			got = append(got, <-served)
 		}
-		time.Sleep(maxWait)
-		synctest.Wait()
+		synctest.Sleep(maxWait)
 		c.give(nil)
 		if !slices.Equal(got, []uint64{1, 2, 3, 1, 2}) || len(refused) != 2 || c.free != 1 || len(c.waiting) != 0 {
 			t.Errorf("served %v, refused %d, with %d places free", got, len(refused), c.free)

@@ -177,8 +177,7 @@ func (o *oldWorld) restartLater(rng *rand.Rand) {
 	o.logf("stop for %v", downtime)
 	o.receiveWaiting()
 	o.stopServer()
-	time.Sleep(downtime)
-	synctest.Wait()
+	synctest.Sleep(downtime)
 	o.startServer()
 }
 

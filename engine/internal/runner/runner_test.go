@@ -89,11 +89,6 @@ func (n *node) causes() (causes string) {
 	return causes
 }
 
-func elapse(d time.Duration) {
-	time.Sleep(d)
-	synctest.Wait()
-}
-
 func hang(ctx context.Context) error {
 	<-ctx.Done()
 	return ctx.Err()
@@ -113,9 +108,9 @@ func TestStepsRunWhenDueOrWokenWhileAnotherTaskHangs(t *testing.T) {
 				at = append(at, time.Since(began))
 				return plan[len(at)-1], nil
 			}})
-		elapse(10 * time.Minute)
+		synctest.Sleep(10 * time.Minute)
 		wake <- struct{}{}
-		elapse(90 * time.Second)
+		synctest.Sleep(90 * time.Second)
 		must.Equal(t, "the steps", fmt.Sprint(at), "[1m0s 1m0s 1m0s 10m0s 10m1s 11m1s]")
 		must.Equal(t, "the metric", n.metrics(), fmt.Sprintf("harepost_task_last_success_timestamp_seconds{task=\"works\"} %d\n", began.Add(at[5]).Unix()))
 		must.Equal(t, "the condition", n.causes(), "The background task hangs has begun a step that has not returned.")
@@ -130,7 +125,7 @@ func TestLeadersTaskRunsInEachTermAndOnlyThen(t *testing.T) {
 		counts := func() string { return fmt.Sprint(steps.Load(), ends.Load()) }
 		must.Equal(t, "steps and ends at the start", counts(), "1 0")
 		n.setTerm(0)
-		elapse(5 * time.Hour)
+		synctest.Sleep(5 * time.Hour)
 		must.Equal(t, "as a follower", counts(), "1 1")
 		must.Equal(t, "a follower's conditions and series", n.causes()+n.metrics(), "")
 		n.setTerm(2)
@@ -152,13 +147,13 @@ func TestFailingTaskIsLoggedOnceAndStalledAfterSeveralPeriods(t *testing.T) {
 				}
 				return errors.Join(errBroken, errBroken)
 			})})
-			elapse(patience - watchInterval)
+			synctest.Sleep(patience - watchInterval)
 			must.Equal(t, "early", n.causes(), "")
-			elapse(3 * watchInterval)
+			synctest.Sleep(3 * watchInterval)
 			must.Equal(t, "later", n.causes(), "The background task work keeps failing: broken; broken.")
-			elapse(time.Hour)
+			synctest.Sleep(time.Hour)
 			mended.Store(true)
-			elapse(2 * every)
+			synctest.Sleep(2 * every)
 			must.Equal(t, "after a success", n.causes(), "")
 			must.Equal(t, "failures, recoveries and lines", fmt.Sprint(n.logged("level=ERROR"), n.logged("works again"), n.logged("\n")), "1 1 2")
 		})
@@ -197,10 +192,10 @@ func TestOnlyTroubleStallsATask(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				n := start(t, Task{Name: "work", Every: time.Second, Step: Periodic(c.step), Progress: c.progress})
 				n.full.Store(c.full)
-				elapse(15 * time.Minute)
+				synctest.Sleep(15 * time.Minute)
 				must.Equal(t, "stalled", n.causes() != "", c.stalled)
 				n.core.Stop()
-				elapse(time.Minute) // the clock of a bubble stops with its test
+				synctest.Sleep(time.Minute) // the clock of a bubble stops with its test
 			})
 		})
 	}
@@ -209,9 +204,9 @@ func TestOnlyTroubleStallsATask(t *testing.T) {
 func TestRefusalAtTheEndOfATermIsNoFailure(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := start(t, Task{Name: "work", Every: time.Second, Leader: true, Step: Periodic(failWith(core.ErrNotLeader))})
-		elapse(2 * time.Second)
+		synctest.Sleep(2 * time.Second)
 		n.setTerm(0)
-		elapse(time.Hour)
+		synctest.Sleep(time.Hour)
 		n.setTerm(2)
 		must.Equal(t, "conditions", n.causes(), "")
 		must.Equal(t, "lines in the log", n.logged("\n"), 0)
@@ -222,14 +217,14 @@ func TestLeapOfTheClockAndPauseOfTheProcessStallNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := start(t, Task{Name: "work", Every: time.Second, Leader: true, Step: Periodic(hang)})
 		n.ahead.Store(int64(24 * time.Hour))
-		elapse(2 * watchInterval)
+		synctest.Sleep(2 * watchInterval)
 		must.Equal(t, "after a leap", n.causes(), "")
 	})
 	synctest.Test(t, func(t *testing.T) {
 		// The watch stands still in Progress, as it does in a paused process, while both clocks run.
 		pause := sync.OnceFunc(func() { time.Sleep(time.Hour) })
 		n := start(t, Task{Name: "work", Every: time.Second, Leader: true, Step: Periodic(hang), Progress: func() uint64 { pause(); return 0 }})
-		elapse(time.Hour + 3*watchInterval)
+		synctest.Sleep(time.Hour + 3*watchInterval)
 		must.Equal(t, "after a pause", n.causes(), "")
 	})
 }

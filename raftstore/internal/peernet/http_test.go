@@ -528,13 +528,11 @@ func TestInternalIdle(t *testing.T) {
 		time.Sleep(20 * time.Second)
 		add("a")
 		add("b")
-		time.Sleep(10 * time.Second)
-		synctest.Wait()
+		synctest.Sleep(10 * time.Second)
 		if count("a") != 1 || count("b") != 1 {
 			t.Errorf("after 30 s: %d and %d", count("a"), count("b"))
 		}
-		time.Sleep(20 * time.Second)
-		synctest.Wait()
+		synctest.Sleep(20 * time.Second)
 		if count("a") != -1 || count("b") != -1 || c.sweep != nil {
 			t.Errorf("after 50 s: %d and %d", count("a"), count("b"))
 		}

@@ -81,8 +81,7 @@ func TestLeaderLinkBreaksOnlyByFailedConnects(t *testing.T) {
 		f := func(what string, w linkWorld, seconds time.Duration, isBroken bool) {
 			t.Helper()
 			world.Store(&w)
-			time.Sleep(seconds * time.Second)
-			synctest.Wait()
+			synctest.Sleep(seconds * time.Second)
 			must.Equal(t, what, l.isBroken(w.term), isBroken)
 		}
 		f("slow responses", linkWorld{term: 1, connects: "work"}, 60, false)

@@ -8,7 +8,6 @@ import (
 	"testing"
 	"testing/fstest"
 	"testing/synctest"
-	"time"
 
 	"github.com/harepost/harepost/bench/harness"
 	"github.com/harepost/harepost/internal/memory"
@@ -87,8 +86,7 @@ func TestServerNoticesAResizeWhileItRuns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, limitFile, logs := watchContainer(t, gibibyte)
 		must.NoError(t, os.WriteFile(limitFile, []byte("3000000000"), 0o600))
-		time.Sleep(memoryInterval)
-		synctest.Wait()
+		synctest.Sleep(memoryInterval)
 		must.Equal(t, "Go's limit", debug.SetMemoryLimit(-1), 2_700_000_000)
 		if text := logs.String(); !strings.Contains(text, "bytes=3000000000 from=/sys/fs/cgroup/memory.max") {
 			t.Errorf("the log lacks the new budget:\n%s", text)

@@ -20,8 +20,7 @@ func startCensus(t *testing.T, count GaugeCount) *Census {
 }
 
 func pageAfter(c *Census, d time.Duration) string {
-	time.Sleep(d)
-	synctest.Wait()
+	synctest.Sleep(d)
 	var page strings.Builder
 	c.WriteMetrics(&page)
 	return page.String()

@@ -170,8 +170,7 @@ func TestBatchWrittenDuringADrainIsCommittedAfterTheDelay(t *testing.T) {
 			if got := len(contents(t, db.pebble)); got != want {
 				t.Fatalf("Pebble has %d keys after %d delays", got, want)
 			}
-			time.Sleep(bufferDelay)
-			synctest.Wait()
+			synctest.Sleep(bufferDelay)
 		}
 	})
 }
