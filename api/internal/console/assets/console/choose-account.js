@@ -15,7 +15,9 @@ export function needsAccount(view) {
   return async (visit) => {
     if (session.account) return view(visit);
     const only = onlyAccount();
-    return only && !visit.signal.aborted ? navigate(inAccount(only.id), { replace: true }) : choice();
+    if (!only || visit.signal.aborted) return choice();
+    await navigate(inAccount(only.id), { replace: true });
+    return null;
   };
 }
 
