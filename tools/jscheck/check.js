@@ -6,19 +6,18 @@
 
 import { readdirSync, readFileSync } from "node:fs";
 import path from "node:path";
-import { fileURLToPath } from "node:url";
 
 import js from "@eslint/js";
 import { ESLint } from "eslint";
 import globals from "globals";
-import ts from "typescript";
+import { API, flattenDiagnosticMessage, sortAndDeduplicateDiagnostics } from "typescript/sync";
 
 const EXEMPT_LIST = "tools/jscheck/exempt.txt";
 const BROWSER_FOLDER = "api/internal/console/assets/";
 const BROWSER_TEST_FOLDER = "api/internal/console/browsertest/";
 const QUICKJS_FOLDER = "internal/script/worker/";
 const TEST_FOLDERS = [BROWSER_TEST_FOLDER, "tools/orms/", "tools/receivers/", "tools/svix-clients/"];
-const OUTPUT_FOLDERS = ["bin", "out", "tools/openapi-client/out"];
+const OUTPUT_FOLDERS = ["bin", "out"];
 
 /** @type {import("eslint").Linter.Config[]} */
 const LINT_CONFIG = [
@@ -30,13 +29,14 @@ const LINT_CONFIG = [
 ];
 
 const COMMON_OPTIONS = { allowJs: true, checkJs: true, strict: true, noEmit: true, target: "es2023", moduleDetection: "force" };
-const BROWSER_OPTIONS = { module: "esnext", moduleResolution: "bundler", lib: ["es2023", "dom", "dom.iterable"], types: [] };
+const BROWSER_OPTIONS = { module: "esnext", moduleResolution: "bundler", lib: ["es2023", "dom"], types: [] };
 const QUICKJS_OPTIONS = { module: "esnext", moduleResolution: "bundler", lib: ["es2024"], types: [] }; // only the language itself
 const NODE_OPTIONS = {
   module: "nodenext",
-  lib: ["es2023"],
+  target: "esnext",
+  lib: ["esnext"],
   types: ["node"],
-  typeRoots: [fileURLToPath(new URL("node_modules/@types", import.meta.url))],
+  typeRoots: [path.join(import.meta.dirname, "node_modules/@types")],
 };
 
 /**
@@ -83,13 +83,21 @@ async function lint(root, files) {
  */
 function checkTypes(root, files, environment) {
   if (files.length === 0) return [];
-  const { options, errors } = ts.convertCompilerOptionsFromJson({ ...COMMON_OPTIONS, ...environment }, root);
-  const names = files.map((file) => path.join(root, file));
-  const program = ts.createProgram(names, options);
-  const diagnostics = names.flatMap((name) => ts.getPreEmitDiagnostics(program, program.getSourceFile(name)));
-  return ts.sortAndDeduplicateDiagnostics([...errors, ...diagnostics]).map(({ file, start = 0, messageText, code }) => {
-    const place = file ? `${path.relative(root, file.fileName)}:${file.getLineAndCharacterOfPosition(start).line + 1}` : "tsc";
-    return `${place}: ${ts.flattenDiagnosticMessageText(messageText, "\n")} (TS${code})`;
+  using compiler = new API({ cwd: root });
+  const config = { compilerOptions: { ...COMMON_OPTIONS, ...environment }, files };
+  const { fileNames, options, errors } = compiler.parseJsonConfigFileContent(config, { configDirectory: root });
+  const program = compiler.createProgram(fileNames, options);
+  const diagnostics = [
+    ...errors,
+    ...program.getProgramDiagnostics(),
+    ...program.getSyntacticDiagnostics(fileNames),
+    ...program.getSemanticDiagnostics(fileNames),
+    ...program.getGlobalDiagnostics(),
+  ];
+  return sortAndDeduplicateDiagnostics(diagnostics).map((diagnostic) => {
+    const { fileName, startPosition, code } = diagnostic;
+    const place = fileName ? `${path.relative(root, fileName)}:${(startPosition?.line ?? 0) + 1}` : "tsc";
+    return `${place}: ${flattenDiagnosticMessage(diagnostic, "\n")} (TS${code})`;
   });
 }
 

@@ -2,13 +2,12 @@
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempDisposableSync, readFileSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import path from "node:path";
 import { test } from "node:test";
-import { fileURLToPath } from "node:url";
 
-const HERE = fileURLToPath(new URL(".", import.meta.url));
+const HERE = import.meta.dirname;
 const LIST = "tools/jscheck/exempt.txt";
 const ASSETS = "api/internal/console/assets";
 const BROWSER_TESTS = "api/internal/console/browsertest";
@@ -21,19 +20,16 @@ const OLD = `${UNUSED}${UNTYPED}"text".missing();\n/** @param {number} n */\nexp
 
 /** Checks a tree of files, and compares the status and each finding's place and rule. */
 function expectFindings(files, want) {
-  const root = mkdtempSync(path.join(tmpdir(), "jscheck-"));
-  try {
-    for (const [name, text] of Object.entries({ [LIST]: "", ...files })) {
-      mkdirSync(path.dirname(path.join(root, name)), { recursive: true });
-      writeFileSync(path.join(root, name), text);
-    }
-    const { status, stdout, stderr } = spawnSync(process.execPath, [path.join(HERE, "check.js"), root], { encoding: "utf8" });
-    const got = stdout.split("\n").filter(Boolean).map((line) => line.replace(/: .* \((\S+)\)$/, " $1"));
-    assert.deepEqual(got.sort(), want.sort(), stdout + stderr);
-    assert.equal(status, want.length > 0 ? 1 : 0, stderr);
-  } finally {
-    rmSync(root, { recursive: true });
+  using folder = mkdtempDisposableSync(path.join(tmpdir(), "jscheck-"));
+  const root = folder.path;
+  for (const [name, text] of Object.entries({ [LIST]: "", ...files })) {
+    mkdirSync(path.dirname(path.join(root, name)), { recursive: true });
+    writeFileSync(path.join(root, name), text);
   }
+  const { status, stdout, stderr } = spawnSync(process.execPath, [path.join(HERE, "check.js"), root], { encoding: "utf8" });
+  const got = stdout.split("\n").filter(Boolean).map((line) => line.replace(/: .* \((\S+)\)$/, " $1"));
+  assert.deepEqual(got.sort(), want.sort(), stdout + stderr);
+  assert.equal(status, want.length > 0 ? 1 : 0, stderr);
 }
 
 test("a lint error in a new source file fails", () => {
