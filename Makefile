@@ -396,4 +396,4 @@ zones: ## generators: renew the built-in time zone rules from IANA, or FROM=2026
 	tools/zones.sh "$(FROM)"
 
 clean: ## everyday: remove build and test output
-	rm -rf bin out tools/jscheck/node_modules tools/openapi-client/node_modules tools/openapi-client/out tools/qstash-client/node_modules tools/orms/prisma/node_modules tools/receivers/node_modules tools/svix-clients/javascript/node_modules
+	rm -rf bin out tools/jscheck/node_modules tools/openapi-client/node_modules tools/qstash-client/node_modules tools/orms/prisma/node_modules tools/receivers/node_modules tools/svix-clients/javascript/node_modules

@@ -1,6 +1,7 @@
 #!/bin/sh
 # Makes clients from both OpenAPI documents with openapi-typescript and openapi-fetch,
-# compiles a program that uses them, and lets it call a real server.
+# type-checks a program that uses them, and lets it call a real server.
+# TypeScript stays at version 5 here, because openapi-typescript calls that compiler's API.
 set -eu
 cd "$(dirname "$0")"
 
@@ -17,5 +18,5 @@ npx openapi-typescript ../../api/openapi.json -o schema.d.ts
 npx openapi-typescript ../../api/internal/svix/openapi.json --default-non-nullable false -o svix.d.ts
 npx tsc -p .
 cd ../..
-HAREPOST_GENERATED_CLIENT="$(pwd)/tools/openapi-client/out/call.js" \
+HAREPOST_GENERATED_CLIENT="$(pwd)/tools/openapi-client/call.ts" \
 	go test ./test/e2e -count=1 -v -run '^TestGeneratedClient$'
