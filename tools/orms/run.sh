@@ -17,8 +17,8 @@ if ! cmp -s package-lock.json node_modules/installed.json; then
 	cp package-lock.json node_modules/installed.json
 fi
 
-# Without these, Prisma would look for updates, and download an engine that only migrations use.
-CHECKPOINT_DISABLE=1 PRISMA_SCHEMA_ENGINE_BINARY=/usr/bin/false node_modules/.bin/prisma generate --no-hints
+# Without these, Prisma would look for updates, report its use, and advertise its skills for agents.
+NO_UPDATE_NOTIFIER=1 PRISMA_DISABLE_TELEMETRY=1 PRISMA_SKILLS_CHECK=0 node_modules/.bin/prisma contract emit
 
 cd ..
 go test -count=1 -v "$@" .

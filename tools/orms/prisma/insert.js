@@ -1,14 +1,14 @@
 // Inserts rows with Prisma's defaults. The arguments are the database's URL and the receiver's.
-import { PrismaPg } from "@prisma/adapter-pg";
-import { PrismaClient } from "@prisma/client";
+import postgres from "@prisma/orm-postgres/runtime";
+import { contractFromJson } from "@prisma/orm-postgres/static";
 
-const [connectionString, target] = process.argv.slice(2);
-const prisma = new PrismaClient({ adapter: new PrismaPg({ connectionString }) });
+import contract from "./contract.json" with { type: "json" };
 
-await prisma.$transaction(async (tx) => {
-  await tx.harepost_outbox.create({ data: { request: { target, body: { send: "é" } } } });
-  await tx.harepost_outbox.createMany({
-    data: [1, 2, 3].map((n) => ({ app: "acme", request: { eventType: "paid", payload: { n } } })),
-  });
+const [url, target] = process.argv.slice(2);
+await using db = postgres({ contract: contractFromJson(contract), url });
+
+await db.transaction(async (tx) => {
+  const outbox = tx.orm.public.harepost_outbox;
+  await outbox.create({ request: { target, body: { send: "é" } } });
+  await outbox.createAll([1, 2, 3].map((n) => ({ app: "acme", request: { eventType: "paid", payload: { n } } })));
 });
-await prisma.$disconnect();
