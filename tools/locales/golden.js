@@ -46,6 +46,8 @@ for (const locale of locales) {
     const time = pick([{}, { hour: pick(DIGITS), minute: pick(DIGITS), ...some({ second: DIGITS, timeZoneName: ["short", "long", "shortOffset", "longOffset"] }) },
       some({ hour: DIGITS, minute: DIGITS, second: DIGITS, fractionalSecondDigits: [1, 3], timeZoneName: ["short", "long"] })]);
     const options = { ...(random(4) ? { ...date, ...time } : some({ dateStyle: STYLES, timeStyle: STYLES })), ...some({ timeZone: ZONES }), ...some({ hourCycle: ["h11", "h12", "h23", "h24"] }, 3) };
+    // Node 26 departs from the standard: if it adds the hour itself, it takes only the 12 or 24 hours from hourCycle.
+    if (!options.hour && !options.timeStyle && ![locale.startsWith("ja") ? "h11" : "h12", "h23"].includes(options.hourCycle)) delete options.hourCycle;
     const at = `new Date(${Date.UTC(2020, 0) + random(6 * 365 * 86400) * 1000 + random(1000)})`;
     const isUsual = !options.fractionalSecondDigits && (options.hour ? options.minute : !options.minute && !options.second && !options.timeZoneName);
     print(random(8) ? `${at}.${pick(["toLocaleString", "toLocaleDateString", "toLocaleTimeString"])}(${l}, ${q(options)})` : `new Intl.DateTimeFormat(${l}, ${q(options)}).formatToParts(${at})`, !isUsual);
@@ -70,18 +72,18 @@ for (const locale of locales) {
   }
 }
 
-// Node 20 departs from the standard for a base like mailto:a, for .. at the root of app://host, and when a setter meets a port.
 const URL_PIECES = [..."//\\:@?#.a A1%'\"^|{é😀\t", "..", "%2e", "%41", "//", "http:", "https://", "x:", "example.com", "bücher.de", ":443", ":8080", "[::1]", "0x7f.1", "a=b&c"];
 for (let i = 0; i < 100 * times; i++) {
   const start = pick(["https://example.com/", "https://u:p@example.com:8443/a/b?c=d#e", "http://", "app://host/a", "mailto:a", ""]), text = textOf(URL_PIECES, 5);
   const part = pick(["protocol", "username", "password", "host", "hostname", "port", "pathname", "search", "hash"]);
-  print(`((u) => [u, u.origin, u.host, u.pathname, u.search, u.hash, [...u.searchParams]])(${pick([`new URL(${q(start + text)})`, `new URL(${q(text)}, ${q(/^(mailto|app)/.test(start) ? "app://host/a/b/c/d/" : start)})`,
-    `Object.assign(new URL(${q(start.startsWith("https") && !/host$|port/.test(part) ? start : "http://a.example")}), {${part}: ${q(text)}})`])})`);
+  print(`((u) => [u, u.origin, u.host, u.pathname, u.search, u.hash, [...u.searchParams]])(${pick([`new URL(${q(start + text)})`, `new URL(${q(text)}, ${q(start)})`,
+    `Object.assign(new URL(${q(start.startsWith("https") ? start : "http://a.example")}), {${part}: ${q(text)}})`])})`);
 }
 
 for (const expression of String.raw`
   [new Date(0).toLocaleString(), new Date(0).toLocaleString('default', {month: 'long'}), new Date(0).toLocaleDateString([]), new Date(0).toLocaleDateString(['de-de', 'xx']), new Date(NaN).toLocaleString('de')]
   ['en-US', 'en-GB', 'de', 'ko', 'ja'].flatMap((l) => [true, false].map((hour12) => new Date(54e6).toLocaleTimeString(l, {hour12})))
+  ['en-US', 'en-GB', 'de', 'ko'].flatMap((l) => [true, false].flatMap((hour12) => [18e5, 45e6].map((time) => new Date(time).toLocaleTimeString(l, {hour12, hour: 'numeric', minute: 'numeric'}))))
   new Date('1950-06-01T12:00Z').toLocaleString('fr', {timeZone: 'europe/paris'})
   new Date(0).toLocaleDateString('en_US')
   new Date(0).toLocaleDateString(null)
@@ -121,7 +123,9 @@ for (const expression of String.raw`
   ((u, p = u.searchParams) => [(u.search = 'x=1', p.get('x')), (u.href = 'https://b.example/?y=2', p.get('y')), (p.delete('y'), u + '')])(new URL('https://a.example'))
   ['HTTPS://ÄB.Example:443/a/../b/./c d?q=é#f g', 'http://a_b.example./', 'http://faß.de', 'http://0300.0xa8.1', 'http://[0:0::FFFF:1.2.3.4]:81', 'http://[2001:db8:0:0:1:0:0:1]', 'data:text/plain,a b', 'file:///a/../b', 'postgres://u:p%40@h:5432/d'].map((text) => new URL(text))
   ['/a', '', 'https://', 'http://a b', 'http://a:65536', 'http://1.2.3.256', 'http://a.09', 'http://[::1', 'http://xn--a', 'http://%ff', 'a.example/b', 'localhost:80'].map((text) => [URL.canParse(text), URL.parse(text)])
+  ['http://XN--A.example', 'http://xn--', 'http://xn--a.ü', 'data:a ?b', 'data:a  #b', 'data:a ', 'https://a.example/^?^#^'].map((text) => URL.parse(text))
   [new URL('v2', new URL('https://a.example/api/v1?x')), Object.assign(new URL('http://a.example:443'), {protocol: 'https'}), Object.assign(new URL('http://a.example'), {port: 8080})]
+  ['', '\t', '8\t1x', 'x'].map((port) => Object.assign(new URL('http://a.example:8080'), {port}))
   new URL(undefined)
   new URL()
   URL('https://a.example')

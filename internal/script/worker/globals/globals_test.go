@@ -50,11 +50,19 @@ func TestResultsAreThoseOfNodeOrHaveAWarning(t *testing.T) {
 	}
 }
 
-// Node 20 writes 24:30 and 0:30 pm here. ECMA-402 has been corrected since.
-func TestHour12ChoosesTheUsualClock(t *testing.T) {
-	got, _ := newEvaluator(t)(`[new Date(18e5).toLocaleTimeString('en-US', {hour12: false}), new Date(45e6).toLocaleTimeString('en-GB', {hour12: true})]`)
-	if want := `["00:30:00","12:30:00 pm"]`; got != want {
+// Node 26 departs from ECMA-402 here, and writes 12:30:00 AM, 00:30:00 and 午前12時.
+func TestClockIsThatOfTheStandard(t *testing.T) {
+	got, _ := newEvaluator(t)(`[['en-US', {hourCycle: 'h11'}], ['en-US', {hourCycle: 'h24'}], ['ja', {hour: 'numeric', hour12: true}]].map((args) => new Date(18e5).toLocaleTimeString(...args))`)
+	if want := `["0:30:00 AM","24:30:00","午前0時"]`; got != want {
 		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
+// The engine's own Intl writes these, because the tables lack their fields.
+func TestUnsupportedDateHasPlainSpaces(t *testing.T) {
+	got, _ := newEvaluator(t)(`new Date(0).toLocaleString('en', {era: 'short', hour: 'numeric', minute: 'numeric'})`)
+	if !strings.Contains(got, "12:00 AM") {
+		t.Errorf("got %+q", got)
 	}
 }
 

@@ -170,7 +170,8 @@
       }
       return frame.flatMap(({ type, value: text = symbol }) => (type === 'integer' ? digits : { type, value: text }));
     };
-    return { resolved: { ...resolved, locale: table }, run };
+    const { roundingIncrement, roundingMode, roundingPriority, trailingZeroDisplay, ...first } = resolved; // the engine has another order
+    return { resolved: { ...first, locale: table, roundingIncrement, roundingMode, roundingPriority, trailingZeroDisplay }, run };
   };
 
   /** @type {Maker} */
@@ -234,16 +235,13 @@
 
   /** @param {Part[]} parts */
   const join = (parts) => parts.reduce((text, part) => text + part.value, '');
-  /** @param {Part[]} parts */
-  const joinDate = (parts) => join(parts).replaceAll('\u202f', ' '); // as V8 does, for parsers that expect a space
 
   /**
    * Replaces a class of Intl, which may be called without new.
    * @param {string} name
    * @param {Maker} make
-   * @param {typeof join} [toText] for a format
    */
-  const defineClass = (name, make, toText) => {
+  const defineClass = (name, make) => {
     /** @type {WeakMap<object, any>} */
     const instances = new WeakMap();
     /** @type {(locales: unknown, options: unknown) => object} */
@@ -255,8 +253,8 @@
     define(Class, { name, supportedLocalesOf: (/** @type {unknown} */ locales) => getCanonicalLocales(locales).filter((/** @type {string} */ tag) => host('table', tag) === tag) });
     Object.defineProperty(Class.prototype, Symbol.toStringTag, { value: `Intl.${name}`, configurable: true });
     define(Class.prototype, { resolvedOptions() { return { ...instances.get(this).resolved }; } });
-    define(Class.prototype, toText ? {
-      get format() { const { run } = instances.get(this); return (/** @type {unknown} */ value) => toText(run(value)); },
+    define(Class.prototype, name.endsWith('Format') ? {
+      get format() { const { run } = instances.get(this); return (/** @type {unknown} */ value) => join(run(value)); },
       formatToParts(/** @type {unknown} */ value) { return instances.get(this).run(value); },
     } : {
       get compare() { return instances.get(this).run; },
@@ -265,11 +263,11 @@
   };
 
   const DATE = ['year', 'month', 'day'], TIME = ['hour', 'minute', 'second'];
-  defineClass('DateTimeFormat', dateMaker('any', DATE), joinDate);
-  defineClass('NumberFormat', makeNumberFormat, join);
+  defineClass('DateTimeFormat', dateMaker('any', DATE));
+  defineClass('NumberFormat', makeNumberFormat);
   defineClass('Collator', makeCollator);
   for (const [name, make] of Object.entries({ toLocaleString: dateMaker('any', [...DATE, ...TIME]), toLocaleDateString: dateMaker('date', DATE), toLocaleTimeString: dateMaker('time', TIME) })) {
-    define(Date.prototype, /** @type {Methods} */ ({ [name](locales, options) { return Number.isNaN(this.getTime()) ? 'Invalid Date' : joinDate(serviceOf(make, locales, options).run(this)); } }));
+    define(Date.prototype, /** @type {Methods} */ ({ [name](locales, options) { return Number.isNaN(this.getTime()) ? 'Invalid Date' : join(serviceOf(make, locales, options).run(this)); } }));
   }
   for (const { prototype } of [Number, BigInt]) {
     define(prototype, /** @type {Methods} */ ({ toLocaleString(locales, options) { return join(serviceOf(makeNumberFormat, locales, options).run(this.valueOf())); } }));

@@ -53,7 +53,7 @@ func domain(name string) (string, error) {
 	if utf8.RuneCountInString(name) > 2048 { // Punycode takes quadratic time, and the host cannot be interrupted
 		return "", errHost
 	}
-	name, err := domainProfile.ToASCII(name)
+	name, err := domainToASCII(name)
 	if err != nil || name == "" || strings.ContainsFunc(name, func(r rune) bool { return r <= ' ' || strings.ContainsRune("#%/:<>?@[\\]^|\x7f", r) }) {
 		return "", errHost
 	}
@@ -75,6 +75,14 @@ func domain(name string) (string, error) {
 		address = address<<bits | n
 	}
 	return netip.AddrFrom4([4]byte(binary.BigEndian.AppendUint32(nil, uint32(address)))).String(), nil
+}
+
+// domainToASCII converts a name. The standard accepts one in ASCII even if its Punycode is invalid.
+func domainToASCII(name string) (string, error) {
+	if strings.ContainsFunc(name, func(r rune) bool { return r >= utf8.RuneSelf }) {
+		return domainProfile.ToASCII(name)
+	}
+	return strings.ToLower(name), nil
 }
 
 // ipv4Number reads a part of an address, which may be hexadecimal or octal.

@@ -148,7 +148,7 @@
   /** @type {Map<string, string>} The special schemes, with their ports. */
   const PORTS = new Map([['http', '80'], ['https', '443'], ['ws', '80'], ['wss', '443'], ['ftp', '21'], ['file', '']]);
   const IN_OPAQUE = /[^ -~]+/g, IN_FRAGMENT = /[^!-~]+|["<>`]/g, IN_QUERY = /[^!-~]+|["#<>]/g, IN_SPECIAL_QUERY = /[^!-~]+|["#<>']/g;
-  const IN_PATH = /[^!-~]+|["#<>?`{}]/g, IN_USER = /[^!-~]+|["#<>?`{}/:;=@[\\\]^|]/g;
+  const IN_PATH = /[^!-~]+|["#<>?^`{}]/g, IN_USER = /[^!-~]+|["#<>?`{}/:;=@[\\\]^|]/g;
   /** @type {(text: string, unsafe: RegExp) => string} */
   const encode = (text, unsafe) => text.replace(unsafe, encodeAll);
   /** @param {string} text */
@@ -210,7 +210,7 @@
       Object.assign(a, base);
       if (path) setPath(a, path[0] === '/' || (isSpecial && path[0] === '\\') ? path : `${base.path.slice(0, Math.max(base.path.lastIndexOf('/'), 0))}/${path}`);
     } else if (isSpecial || path[0] === '/') setPath(a, path);
-    else Object.assign(a, { isOpaque: true, path: encode(path, IN_OPAQUE) });
+    else Object.assign(a, { isOpaque: true, path: encode(path, IN_OPAQUE).replace(/ $/, '%20') });
     if (query || rest) setQuery(a, query);
     a.fragment = encode(fragment, IN_FRAGMENT);
     return a;
@@ -270,7 +270,7 @@
     set hostname(value) { this.#setHost(value, false); }
     get port() { return this.#a.port; }
     set port(value) {
-      const digits = /^(\d+|$)/.exec(this.#text(value));
+      const digits = `${value}` ? /^\d+/.exec(this.#text(value)) : [''];
       if (this.#hasAuthority && digits) setPort(this.#a, digits[0]);
     }
     get pathname() { return this.#a.path; }
