@@ -40,6 +40,10 @@ jobs:
           go-version: "1.27"
           check-latest: true
           cache: false # it would be one cache for all jobs, which compile with different flags
+      - uses: actions/setup-node@v7
+        if: matrix.name == 'lint'
+        with:
+          node-version: "26"
       - uses: actions/cache@v5
         with:
           path: |
@@ -69,6 +73,9 @@ jobs:
           go-version: "1.27"
           check-latest: true
           cache: false
+      - uses: actions/setup-node@v7
+        with:
+          node-version: "26"
       - uses: mamba-org/setup-micromamba@v3
       - name: Remove Helm 3, so that .ci/run installs Helm 4
         run: sudo rm -f "$(command -v helm)"

@@ -29,6 +29,9 @@ jobs:
           go-version: "1.27"
           check-latest: true
           cache: false
+      - uses: actions/setup-node@v7
+        with:
+          node-version: "26"
       - uses: mamba-org/setup-micromamba@v3
       - name: Remove Helm 3, so that .ci/run installs Helm 4
         run: sudo rm -f "$(command -v helm)"
