@@ -180,6 +180,7 @@ components:
       example: '2026-01-31T12:00:00Z'
     GetIfExists: {name: get_if_exists, in: query, description: 'Returns the application that has the uid, instead of 409', schema: {type: boolean, default: false}, example: true}
     IncludeArchived: {name: include_archived, in: query, description: Whether to list archived event types, schema: {type: boolean, default: false}, example: true}
+    ArchiveStatus: {name: archive_status, in: query, description: Which event types to list. It overrides include_archived., schema: {type: string, enum: [active, archived, all]}, example: all}
     WithSchemas: {name: with_content, in: query, description: Whether to include the schemas, schema: {type: boolean, default: false}, example: true}
     Expunge: {name: expunge, in: query, description: Deletes the event type instead of archiving it, schema: {type: boolean, default: false}, example: true}
     TaskStatus: {name: status, in: query, description: Only tasks with this status, schema: {$ref: TaskStatus}, example: running}

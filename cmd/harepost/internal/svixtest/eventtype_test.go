@@ -39,6 +39,17 @@ func TestCase55EventTypeIsCreatedArchivedAndExpunged(t *testing.T) {
 	types.Read("?include_archived=true").Lists()
 }
 
+func TestArchiveStatusSelectsEventTypesInPlaceOfIncludeArchived(t *testing.T) {
+	_, org := serve(t)
+	org.Post("/event-type", `{"name":"new","description":"New"}`).Is(201)
+	org.Post("/event-type", `{"name":"old","description":"Old","archived":true}`).Is(201)
+	org.Read("/event-type?archive_status=archived").Only().Has(`{"name":"old"}`)
+	org.Read("/event-type?archive_status=active&include_archived=true").Only().Has(`{"name":"new"}`)
+	org.Read("/event-type?archive_status=all&include_archived=false&limit=1").Only().Has(`{"name":"new"}`)
+	org.Read("/event-type?archive_status=all&order=descending&limit=1").Only().Has(`{"name":"old"}`)
+	org.Get("/event-type?archive_status=deleted").Is(400).Mentions("archive_status")
+}
+
 func TestCase56FeatureFlagHidesEventTypeFromCustomers(t *testing.T) {
 	_, org := serve(t)
 	org.NewEventTypes("a", "b", "c")
