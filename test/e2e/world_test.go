@@ -139,7 +139,9 @@ func checkDocumented(t testing.TB, method, path string, resp *http.Response, bod
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := c.Check(method, path, resp.StatusCode, resp.Header, body); err != nil {
+	header := resp.Header.Clone()
+	header.Del(repeatedHeader) // the server has not sent it
+	if err := c.Check(method, path, resp.StatusCode, header, body); err != nil {
 		t.Error(err)
 	}
 }
