@@ -48,3 +48,20 @@ func (c *control) isFutile(class Class, e Ended, now Time) bool {
 func (g *registry) areRetriesFull(l *lane) bool {
 	return l.pacer.futility.isFound && l.retries >= max(g.maxInFlight(l)/2, 1) && !l.isUnpaced()
 }
+
+// passRetries lets the lane's shared cursor read ahead of a URL whose futile retries pile up on disk. The URL's own
+// cursor advances only as those retries start, so delayed sends would wait behind them for hours. The shared
+// cursor finds these first attempts, and keepAhead loads them. A URL with a tail searches for them itself.
+//
+// A page may reach first attempts that are not due soon, and skips them. So the cursor is moved back regularly.
+func (s *Scheduler) passRetries(u *url, l *lane) {
+	hasDueOnDisk := u.onDisk && u.diskNext.Due <= s.now
+	passedAt := Time(u.passedSecond) * 1000
+	wasJustPassed := s.now-passedAt < searchEvery && passedAt <= s.now
+	if !l.pacer.futility.isFound || u.hash == 0 || u.tail != 0 || !hasDueOnDisk || wasJustPassed {
+		return
+	}
+	if s.shareFrom(l.id(), latest(u.diskNext, Position{Due: min(passedAt, s.now)})) {
+		u.passedSecond = uint32(s.now / 1000)
+	}
+}

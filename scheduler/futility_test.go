@@ -1,6 +1,7 @@
 package scheduler
 
 import (
+	"encoding/binary"
 	"fmt"
 	"slices"
 	"testing"
@@ -90,6 +91,61 @@ func TestFutileRetriesDoNotSlowFirstAttemptsThatAreOnDisk(t *testing.T) {
 			}
 		})
 	}
+}
+
+// Reminders are stored long before they are due, and before any retry has been found futile.
+func TestFutileRetriesDoNotSlowSendsThatWereStoredEarlier(t *testing.T) {
+	const reminders = 600
+	for name, c := range map[string]struct {
+		isRestarted bool
+		urls        int  // if it is not 0, the targets have ids, and most of them use the shared queue
+		maxWait     Time // only a URL without a tail is exact
+	}{
+		"one URL":          {maxWait: 2 * restPause},
+		"after a restart":  {isRestarted: true, maxWait: searchEvery + restPause},
+		"the shared queue": {urls: 200, maxWait: searchEvery + restPause},
+	} {
+		t.Run(name, func(t *testing.T) {
+			u := newPickyURL(t, timesOut)
+			if c.urls > 0 {
+				u.hasIDs, u.opts.URLs = true, c.urls
+				u.restart()
+			}
+			u.logIndex = 0
+			for n := range reminders {
+				u.send(u.simLane, Fresh, Time(300_000+n*500))
+			}
+			u.logIndex = 1
+			u.stream(40, 200)
+			if c.isRestarted {
+				u.restart()
+			}
+			u.stream(40, 90)
+
+			started, longest := 0, Time(0)
+			u.onStart = func(_ *simLane, d *simDelivery) {
+				if binary.BigEndian.Uint64(d.id[8:]) <= reminders {
+					started, longest = started+1, max(longest, u.clock()-d.item.Due)
+				}
+			}
+			if u.stream(40, 320); started != reminders || longest > c.maxWait || !u.view().HasFutileRetries {
+				t.Errorf("%d of %d reminders have started, up to %d ms late: %+v", started, reminders, longest, u.view())
+			}
+		})
+	}
+}
+
+// The shared cursor has no reason to read a URL's backlog of first attempts.
+func TestBacklogWithoutFutileRetriesIsReadOnce(t *testing.T) {
+	u := newOrdinaryURL(t, 1, steady(time.Second))
+	u.url = 1
+	u.burst(10_000)
+	u.onEnd = func(*simLane, *simDelivery, Ended) {
+		if u.s.lanes.at(u.s.byKey[laneID{home, false}]).rest != 0 {
+			u.fail("the shared queue is in use")
+		}
+	}
+	u.drain()
 }
 
 func TestSuccessfulRetriesAmongFutileOnesDoNotSlowFirstAttempts(t *testing.T) {

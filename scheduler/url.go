@@ -72,6 +72,8 @@ type url struct {
 	isIdle             bool // empty, and in the list of idle URLs
 	idlePrev, idleNext urlRef
 
+	passedSecond uint32 // when passRetries last moved the shared cursor; a Time would enlarge every URL
+
 	limits    limits
 	jobs      jobLimit
 	retryHold retryHold
