@@ -34,6 +34,8 @@ type apiMetrics struct {
 	// building lets one page be built at a time. A page costs milliseconds and needs no
 	// key, so concurrent requests could otherwise occupy every processor.
 	building sync.Mutex
+
+	tokenAdvice sync.Once // runs adviseToken
 }
 
 // routeMetrics count the responses of one route.
@@ -121,9 +123,16 @@ func (s *Server) writeMetrics(c *web.Call, showsNames bool) error {
 	page := w.Bytes()
 	if !showsNames {
 		page = withoutNames(page)
+		s.metrics.tokenAdvice.Do(s.adviseToken)
 	}
 	c.HTTP.SetBody(metricdoc.Describe(page))
 	return nil
+}
+
+// adviseToken logs why a scrape lacks series, since a scraper shows no error for them.
+func (s *Server) adviseToken() {
+	s.env.Log.Info("/metrics was read without a valid operator token, so it had all counts but no names; " +
+		"if your scraper needs the names, give it the token of: harepost operator-tokens create --name prometheus --scope read --no-payloads")
 }
 
 // withoutNames drops the series of single accounts. Every series that names a destination, a queue or an

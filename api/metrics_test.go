@@ -33,3 +33,16 @@ func TestRouteHasCountersFromTheStartAndAHistogramFromItsFirstRequest(t *testing
 		s.do("GET", "/v1/keys", "", "")
 	}
 }
+
+func TestFirstScrapeWithoutNamesIsLogged(t *testing.T) {
+	t.Parallel()
+	for token, want := range map[string]int{"": 1, "mistyped": 1, adminToken: 0} {
+		s := startServer(t, Options{AdminToken: adminToken}, nil)
+		for range 3 {
+			s.do("GET", "/metrics", token, "")
+		}
+		if log := s.log.String(); strings.Count(log, "harepost operator-tokens create") != want {
+			t.Errorf("with the token %q, want the advice logged %d times:\n%s", token, want, log)
+		}
+	}
+}
