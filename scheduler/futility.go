@@ -37,6 +37,14 @@ func (f *futility) observe(class Class, v Verdict) {
 	f.isFound = f.failures >= futileFailures || f.isFound && f.failures > 0
 }
 
+// include makes a lane's finding last as long as that of one of its URLs. Otherwise the successful retries of
+// the lane's other URLs would hide it.
+func (f *futility) include(ofURL futility) {
+	if ofURL.isFound {
+		f.failures, f.isFound = max(f.failures, ofURL.failures), true
+	}
+}
+
 // isFutile reports whether a result is one more failure of a futile retry. That needs a recent success, because
 // only the retries can reveal an outage while there are no first attempts.
 func (c *control) isFutile(class Class, e Ended, now Time) bool {
@@ -55,10 +63,10 @@ func (g *registry) areRetriesFull(l *lane) bool {
 //
 // A page may reach first attempts that are not due soon, and skips them. So the cursor is moved back regularly.
 func (s *Scheduler) passRetries(u *url, l *lane) {
-	hasDueOnDisk := u.onDisk && u.diskNext.Due <= s.now
+	hasPile := u.waiting[Retry] != 0 && u.onDisk && u.diskNext.Due <= s.now
 	passedAt := Time(u.passedSecond) * 1000
 	wasJustPassed := s.now-passedAt < searchEvery && passedAt <= s.now
-	if !l.pacer.futility.isFound || u.hash == 0 || u.tail != 0 || !hasDueOnDisk || wasJustPassed {
+	if !l.pacer.futility.isFound || u.hash == 0 || u.tail != 0 || !hasPile || wasJustPassed {
 		return
 	}
 	if s.shareFrom(l.id(), latest(u.diskNext, Position{Due: min(passedAt, s.now)})) {

@@ -159,6 +159,28 @@ func TestSuccessfulRetriesAmongFutileOnesDoNotSlowFirstAttempts(t *testing.T) {
 	})
 }
 
+// The successful retries of one URL say nothing about the futile retries of another.
+func TestFlakyNeighbourDoesNotHideFutileRetries(t *testing.T) {
+	const flakyURL = 2
+	u := newPickyURL(t, timesOut)
+	picky, flaky := u.receiver, sometimes(0.25, refuses(Erred, 0), steady(workTime))
+	u.receiver = func(w *sim, l *simLane) (Verdict, time.Duration, time.Duration) {
+		if l.current.item.URL == flakyURL {
+			return flaky(w, l)
+		}
+		return picky(w, l)
+	}
+	u.every(func() int64 { return seconds(0.05) }, func() {
+		u.url = flakyURL
+		u.send(u.simLane, Fresh, 0)
+		u.url = 1
+	})
+	u.stream(40, 400)
+	if wait := u.usualWait(); wait > 100*time.Millisecond || !u.view().HasFutileRetries {
+		t.Errorf("a tenth of the good sends waited over %v: %+v", wait, u.view())
+	}
+}
+
 func TestFutileRetriesKeepHalfOfTheLimitUntilTheySucceed(t *testing.T) {
 	for _, parallelism := range []int{8, defaultConcurrency} {
 		t.Run(fmt.Sprint("parallelism ", parallelism), func(t *testing.T) {
