@@ -35,7 +35,7 @@ type apiMetrics struct {
 	// key, so concurrent requests could otherwise occupy every processor.
 	building sync.Mutex
 
-	tokenAdvice sync.Once // runs adviseToken
+	tokenAdvice sync.Once // see adviseToken
 }
 
 // routeMetrics count the responses of one route.
@@ -123,16 +123,22 @@ func (s *Server) writeMetrics(c *web.Call, showsNames bool) error {
 	page := w.Bytes()
 	if !showsNames {
 		page = withoutNames(page)
-		s.metrics.tokenAdvice.Do(s.adviseToken)
+		s.adviseToken(c.HTTP.UserAgent())
 	}
 	c.HTTP.SetBody(metricdoc.Describe(page))
 	return nil
 }
 
-// adviseToken logs why a scrape lacks series, since a scraper shows no error for them.
-func (s *Server) adviseToken() {
-	s.env.Log.Info("/metrics was read without a valid operator token, so it had all counts but no names; " +
-		"if your scraper needs the names, give it the token of: harepost operator-tokens create --name prometheus --scope read --no-payloads")
+// adviseToken logs once why a scrape lacks series, since a scraper shows no error for them. The command status
+// reads the page too, but needs no names.
+func (s *Server) adviseToken(userAgent []byte) {
+	if bytes.HasPrefix(userAgent, []byte("harepost-cli/")) {
+		return
+	}
+	s.metrics.tokenAdvice.Do(func() {
+		s.env.Log.Info("/metrics was read without a valid operator token, so it had all counts but no names; " +
+			"if your scraper needs the names, give it the token of: harepost operator-tokens create --name prometheus --scope read --no-payloads")
+	})
 }
 
 // withoutNames drops the series of single accounts. Every series that names a destination, a queue or an

@@ -46,3 +46,15 @@ func TestFirstScrapeWithoutNamesIsLogged(t *testing.T) {
 		}
 	}
 }
+
+func TestStatusCommandIsNoScraper(t *testing.T) {
+	t.Parallel()
+	s := startServer(t, Options{}, nil)
+	var ctx fasthttp.RequestCtx
+	ctx.Request.SetRequestURI("/metrics")
+	ctx.Request.Header.SetUserAgent("harepost-cli/0.11.0")
+	s.Handler()(&ctx)
+	if log := s.log.String(); ctx.Response.StatusCode() != 200 || strings.Contains(log, "operator token") {
+		t.Errorf("status %d, and the log:\n%s", ctx.Response.StatusCode(), log)
+	}
+}

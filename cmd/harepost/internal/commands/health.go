@@ -84,6 +84,7 @@ func probe(ctx context.Context, h *http.Client, address string, maxBytes int64) 
 	if err != nil {
 		return nil, nil, err
 	}
+	req.Header.Set("User-Agent", remote.UserAgent())
 	resp, err := h.Do(req)
 	if failed, ok := errors.AsType[*url.Error](err); ok {
 		failed.URL = weburl.Mask(failed.URL)

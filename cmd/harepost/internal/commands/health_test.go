@@ -2,8 +2,21 @@ package commands
 
 import (
 	"encoding/json"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"strings"
 	"testing"
 )
+
+// The server tells status from a scraper by this name.
+func TestProbeNamesTheCommandLine(t *testing.T) {
+	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { io.WriteString(w, r.UserAgent()) }))
+	defer s.Close()
+	if _, body, err := probe(t.Context(), s.Client(), s.URL, maxHealthBytes); err != nil || !strings.HasPrefix(string(body), "harepost-cli/") {
+		t.Errorf("%q, %v", body, err)
+	}
+}
 
 func TestHealthDescribesNodeState(t *testing.T) {
 	f := func(want, answer string) {
