@@ -87,7 +87,7 @@ func (c *Cmd) load(logs io.Writer) (cfg Config, mistakes []error) {
 			return err
 		},
 		func() (err error) { cfg.svix, err = c.svixOptions(); return err },
-		func() error { return c.checkSecret("--svix-jwt-secret", cfg.svix.JWTSecret) },
+		func() error { return c.checkJWTSecret(cfg.svix.JWTSecret) },
 		func() (err error) { cfg.public, err = c.publicURL(); return err },
 		func() (err error) { cfg.console, err = c.consoleOptions(); return err },
 		func() (err error) { cfg.fanOut, err = c.fanOutOptions(); return err },

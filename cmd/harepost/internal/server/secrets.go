@@ -26,3 +26,11 @@ func (c *Cmd) checkSecret(flag, secret string) error {
 	}
 	return nil
 }
+
+// checkJWTSecret also says what a new secret breaks, because a refused JWT gets only Svix's "Invalid token".
+func (c *Cmd) checkJWTSecret(secret string) error {
+	if err := c.checkSecret("--svix-jwt-secret", secret); err != nil {
+		return fmt.Errorf("%w; a new secret revokes all JWTs and portal links, so give your backend an API key, or a new JWT from `harepost svix token`", err)
+	}
+	return nil
+}

@@ -52,3 +52,12 @@ func TestOnlyAPrivateDevServerTakesAShortToken(t *testing.T) {
 		must.Equal(t, "accepted with "+flags, err == nil, want)
 	}
 }
+
+func TestRefusalOfAJWTSecretNamesTheTokensToReplace(t *testing.T) {
+	for flag, want := range map[string]bool{"--svix-jwt-secret": true, "--admin-token": false} {
+		_, err := mustParseServe(t, "--data-dir=data", flag, "changeme").Load(io.Discard)
+		if err == nil || strings.Contains(err.Error(), "harepost svix token") != want {
+			t.Errorf("%s: %v", flag, err)
+		}
+	}
+}
