@@ -37,8 +37,8 @@ func (f *futility) observe(class Class, v Verdict) {
 	f.isFound = f.failures >= futileFailures || f.isFound && f.failures > 0
 }
 
-// include makes a lane's finding last as long as that of one of its URLs. Otherwise the successful retries of
-// the lane's other URLs would hide it.
+// include marks a lane's retries as futile if a URL's retries are futile. Otherwise the successful retries of
+// the lane's other URLs would reset the lane's count.
 func (f *futility) include(ofURL futility) {
 	if ofURL.isFound {
 		f.failures, f.isFound = max(f.failures, ofURL.failures), true
