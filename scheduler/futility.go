@@ -63,10 +63,13 @@ func (g *registry) areRetriesFull(l *lane) bool {
 //
 // A page may reach first attempts that are not due soon, and skips them. So the cursor is moved back regularly.
 func (s *Scheduler) passRetries(u *url, l *lane) {
+	if !l.pacer.futility.isFound {
+		return
+	}
 	hasPile := u.waiting[Retry] != 0 && u.onDisk && u.diskNext.Due <= s.now
 	passedAt := Time(u.passedSecond) * 1000
 	wasJustPassed := s.now-passedAt < searchEvery && passedAt <= s.now
-	if !l.pacer.futility.isFound || u.hash == 0 || u.tail != 0 || !hasPile || wasJustPassed {
+	if u.hash == 0 || u.tail != 0 || !hasPile || wasJustPassed {
 		return
 	}
 	if s.shareFrom(l.id(), latest(u.diskNext, Position{Due: min(passedAt, s.now)})) {
