@@ -12,6 +12,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"github.com/harepost/harepost/api/internal/web"
+	"github.com/harepost/harepost/internal/apicall"
 	"github.com/harepost/harepost/internal/metricdoc"
 )
 
@@ -132,7 +133,7 @@ func (s *Server) writeMetrics(c *web.Call, showsNames bool) error {
 // adviseToken logs once why a scrape lacks series, since a scraper shows no error for them. The command status
 // reads the page too, but needs no names.
 func (s *Server) adviseToken(userAgent []byte) {
-	if bytes.HasPrefix(userAgent, []byte("harepost-cli/")) {
+	if bytes.HasPrefix(userAgent, []byte(apicall.CommandLineAgent)) {
 		return
 	}
 	s.metrics.tokenAdvice.Do(func() {

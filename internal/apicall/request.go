@@ -15,6 +15,9 @@ import (
 	"github.com/harepost/harepost/internal/weburl"
 )
 
+// CommandLineAgent begins the User-Agent of the command line. Its version follows.
+const CommandLineAgent = "harepost-cli/"
+
 // ErrTooLarge means that a response body exceeded its limit.
 var ErrTooLarge = errors.New("response is too large")
 

@@ -16,6 +16,7 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/flagvalue"
 	"github.com/harepost/harepost/cmd/harepost/internal/resolve"
 	"github.com/harepost/harepost/cmd/harepost/internal/version"
+	"github.com/harepost/harepost/internal/apicall"
 	"github.com/harepost/harepost/internal/weburl"
 	"github.com/harepost/harepost/transport/cafile"
 )
@@ -42,7 +43,7 @@ type Flags struct {
 }
 
 // UserAgent returns the User-Agent of the commands' requests.
-func UserAgent() string { return "harepost-cli/" + version.Read().Version }
+func UserAgent() string { return apicall.CommandLineAgent + version.Read().Version }
 
 // AdminFlags holds the flags of commands that need the admin token.
 type AdminFlags struct {
