@@ -141,7 +141,7 @@ func (r *request) admit(in *Incoming, secrets []string, verifyToken string) (*Re
 	case r.Name == "slack" && isSlackProbe(r):
 		return &Response{Status: http.StatusOK}, nil
 	case len(secrets) == 0:
-		return nil, refuse(http.StatusServiceUnavailable, "no_secret", "the inbox has no secret yet: set it to the sender's %s", r.SecretName)
+		return nil, refuse(http.StatusServiceUnavailable, "no_secret", "the inbox has no secret yet, or only a placeholder: set it to the sender's %s", r.SecretName)
 	}
 	secret, refusal := r.verify(in, secrets)
 	if refusal != nil && r.Check == checkBasic { // some senders authenticate only after this challenge

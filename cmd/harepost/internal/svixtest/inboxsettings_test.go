@@ -196,6 +196,7 @@ func TestPlaceholderCountsAsNoSecretAndGetsNoGracePeriod(t *testing.T) {
 		in := org.NewInbox(provider, svixuser.Member("secret", placeholder))
 		in.Settings.Read("").Has(`{"ready":false,"secretIsPlaceholder":true}`)
 		must.Equal(t, "the response", send(in, placeholder).Is(503).Body, send(org.NewInbox(provider), placeholder).Body)
+		testInbox{Inbox: in}.newest().Mentions("placeholder")
 
 		set := in.Settings.Patch("", `{"secret":%q}`, providerSecret).Is(200).Has(`{"ready":true}`)
 		must.Equal(t, "the grace period and its warning", []any{set.Object["oldSecretExpiresAt"], warningOf(set)}, []any{nil, ""})
