@@ -342,7 +342,7 @@ test("the retry policy is changed, and a number of attempts that was not named s
   await field(page, "First delay (s)").fill("2.5");
   await field(page, "Also retried").fill("404, soon");
   await confirm("Save");
-  await faultAt(page, "Also retried", /^A value is a string; it must be a whole number/);
+  await faultAt(page, "Also retried", /^"soon" is not a status/);
   await field(page, "Also retried").fill("404, 409, 503");
   await checkView(page, "policy-dialog");
   await confirm("Save");

@@ -3,7 +3,7 @@
 import { changes, readNames } from "../../portal/fields.js";
 import { formDialog } from "../../shared/dialog.js";
 import { h } from "../../shared/dom.js";
-import { checkbox, input, select } from "../../shared/form.js";
+import { checkbox, FieldError, input, select } from "../../shared/form.js";
 import { duration } from "../../shared/format.js";
 import { reload } from "../../shared/router.js";
 import { button, card, facts } from "../../shared/widgets.js";
@@ -39,6 +39,12 @@ function totalDelay(policy) {
 
 const route = "/default-policy";
 
+/** @param {string} text */
+function readStatus(text) {
+  if (!/^\d+$/.test(text)) throw new FieldError("retry_on", `"${text}" is not a status. Write numbers with commas, as in 404, 409.`);
+  return Number(text);
+}
+
 /** @param {Record<string, string>} values */
 function readPolicy(values) {
   return {
@@ -47,7 +53,7 @@ function readPolicy(values) {
     backoff: values.backoff,
     jitter: "jitter" in values ? "full" : "none",
     respect_retry_after: "respect_retry_after" in values,
-    retry_on: (readNames(values.retry_on) ?? []).map((status) => Number(status) || status), // the server refuses a word
+    retry_on: (readNames(values.retry_on) ?? []).map(readStatus),
   };
 }
 
