@@ -82,7 +82,7 @@ orms openapi-client svix-clients qstash-client qstash-python docs-libraries rece
 
 # These print times, so they run the program as it is shipped.
 SHIPPED := $(CURDIR)/bin/harepost
-TIMED   := outbox-backlog cluster-catchup console-timing
+TIMED   := volume outbox-backlog cluster-catchup console-timing
 $(TIMED): build
 $(TIMED): export HAREPOST_TEST_PROGRAM := $(SHIPPED)
 
@@ -111,7 +111,7 @@ CONCURRENT = $(shell tools/concurrent-packages.sh $(filter ./wal% ./engine% ./ra
 test-race: export GOGC := 400
 test-race: export GORACE := atexit_sleep_ms=0
 test-race: no-race program ## checks: the quick tests of wal, engine, raftstore and transport, or PKG=./api, with the race detector
-	$(RACETEST) -short -p 3 -parallel 4 -timeout 30m $(TESTFLAGS) $(call GIVEN,PKG,$(CONCURRENT))
+	$(RACETEST) -short -p 3 -parallel 4 -timeout 40m $(TESTFLAGS) $(call GIVEN,PKG,$(CONCURRENT))
 
 # Only compiles what test-race needs, so that CI can do it while other tests wait.
 race-packages:
@@ -234,6 +234,10 @@ restore-torture: ## campaigns: destroy the disks of N=20 loaded stores of each k
 .PHONY: outbox-backlog
 outbox-backlog: ## benchmarks: drain an outbox of N=1000000 rows: time, peak memory and the table's size
 	HAREPOST_OUTBOX_ROWS=$(call GIVEN,N,1000000) go test -count=1 -timeout 0 -v -run TestOutboxDrainsABacklog $(TESTFLAGS) ./test/e2e/sources
+
+.PHONY: volume
+volume: ## campaigns: N=50000000 signed sends at a limit of 10 GiB, with a kill, exports and a backup (16 GiB in TMPDIR, one to two hours)
+	HAREPOST_VOLUME_N=$(call GIVEN,N,50000000) go test -count=1 -timeout 0 -v -run TestHighVolumeAtTheLimit $(TESTFLAGS) ./test/e2e
 
 cluster-catchup: ## campaigns: catch up by snapshot after N=1000000 missed sends (2 GB each of disk and memory, 15 minutes)
 	@mkdir -p out

@@ -127,6 +127,8 @@ func TestEveryChangingRouteIsAuditedOrExempt(t *testing.T) {
 	w.as("api_key", key)
 	secrets = append(secrets, w.inboxes()...)
 	secrets = append(secrets, w.pollers()...)
+	w.ask("GET /v1/deliveries/export", "", 200, "")
+	w.ask("GET /v1/deliveries/export?include=payload&ended_since=2026-06-10T00:00:00Z", "", 200, "delivery.exported ended_since ended_until")
 	w.handling()
 	w.messages()
 	w.qstashMessages()
@@ -191,10 +193,9 @@ func (w *auditWalk) native() (secrets []string) {
 	w.ask("PUT /v1/signing-secret", again+`"}`, 200, "")
 	w.ask("PUT /v1/signing-secret", again+`","overlap_seconds":0}`, 200, "signing_secret.rotated")
 
-	wholePolicy := strings.ReplaceAll("account.updated .max_attempts .backoff .base_delay_ms .max_delay_ms .jitter .timeout_ms .respect_retry_after .retry_on", " .", " default_policy.")
-	w.ask("PATCH /v1/default-policy", `{"max_attempts":9}`, 200, wholePolicy)
+	w.ask("PATCH /v1/default-policy", `{"max_attempts":9}`, 200, "account.updated default_policy.max_attempts default_policy.retry_on")
 	w.ask("PATCH /v1/default-policy", `{"max_attempts":9,"jitter":"none"}`, 200, "account.updated default_policy.jitter")
-	w.ask("DELETE /v1/default-policy", "", 204, wholePolicy)
+	w.ask("DELETE /v1/default-policy", "", 204, "account.updated default_policy.max_attempts default_policy.jitter default_policy.retry_on")
 	w.ask("DELETE /v1/default-policy", "", 204, "")
 
 	w.schedules()

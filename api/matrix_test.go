@@ -60,9 +60,9 @@ func (r matrixRequest) rank() int {
 	return 100 - strings.Count(r.target, "/")
 }
 
-// isOnlyRecorded reports whether the request changes nothing but the audit trail.
+// isOnlyRecorded reports whether the request changes nothing but the audit trail, or the fence of exports.
 func (r matrixRequest) isOnlyRecorded() bool {
-	return r.group == "backup" || strings.Contains(r.target, "-access/") || strings.HasSuffix(r.target, "/dashboard")
+	return r.group == "backup" || strings.HasPrefix(r.target, exportRoute) || strings.Contains(r.target, "-access/") || strings.HasSuffix(r.target, "/dashboard")
 }
 
 // changesData reports whether the request is meant to change the server's data.
@@ -215,7 +215,7 @@ func (m *matrixRun) readShop(requests []matrixRequest) map[string]string {
 	}
 	bodies := map[string]string{}
 	for _, r := range requests {
-		if r.method == "GET" && r.group != "public" && !r.changesData() {
+		if r.method == "GET" && r.group != "public" && !r.changesData() && !strings.HasSuffix(r.target, "export?include=payload") {
 			bodies[r.String()] = m.call(owner, r.method, m.fill(r.target, m.shop.ids), "").body
 		}
 	}

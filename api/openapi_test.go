@@ -70,27 +70,27 @@ var unbounded = byPlace(map[string][]string{
 	"clamped, never refused":                {"Policy.max_attempts", "Policy.base_delay_ms", "Policy.max_delay_ms", "Policy.timeout_ms", "parameters.Limit"},
 	"replaced when invalid, never refused":  {"parameters.RequestID"},
 	"an overlong value matches nothing":     {"Filter.target", "Filter.target_contains", "parameters.TargetContains", "Filter.label", "Filter.idempotency_key", "Filter.ordering_key", "parameters.OrderingKey", "parameters.Target", "parameters.Label", "parameters.IdempotencyKey", "parameters.IfNoneMatch", "parameters.NamePrefix"},
-	"limited by the request size":           {"SignIn.key", "Send.body", "Policy.retry_on", "POST /v1/send/batch application/x-ndjson", "Delivery.body", "Delivery.body_bytes", "Delivery.headers", "Delivery.headers{}"},
+	"limited by the request size":           {"SignIn.key", "Send.body", "Policy.retry_on", "POST /v1/send/batch application/x-ndjson", "Delivery.body", "Delivery.body_bytes", "Delivery.headers", "Delivery.headers{}", "ExportedDelivery.body", "ExportedDelivery.headers", "ExportedDelivery.headers{}"},
 	"as many as the account has deliveries": {"Job.matched", "Job.done", "Job.skipped", "Job.remaining", "DryRun.matched", "DryRun.skipped", "Queue.lag", "QueueDeleted.canceled", "Destination.pending", "Destination.in_flight", "Destination.limit"},
 	"as many as there are endpoints":        {"ExpiringCertificates.total"},
 	"as many as a host has ports in use":    {"DestinationPage.data"},
 	"as many as the account has called":     {"DestinationURLs.more"},
 	"measured":                              {"Attempt.latency_ms", "Timing.dns_ms", "Timing.connect_ms", "Timing.tls_ms", "Timing.first_byte_ms", "Destination.pace", "DestinationBehind.latency_ms", "Destination.oldest_due_age_seconds", "Destination.p50_ms", "Destination.p99_ms", "NodeStanding.leader_contact_ms", "ClusterStatus.leader_contact_ms", "ClusterNode.contact_ms"},
-	"grows with the traffic":                {"Destination.attempts_per_second", "DestinationBehind.arrivals_per_second", "DestinationBehind.attempts_per_second", "Stats.pending"},
-	"as large as the disk":                  {"Disk.data_bytes", "Disk.limit_bytes", "Disk.free_bytes", "Disk.total_bytes"},
+	"grows with the traffic":                {"Destination.attempts_per_second", "DestinationBehind.arrivals_per_second", "DestinationBehind.attempts_per_second", "Stats.pending", "Disk.forecast.bytes_per_day"},
+	"as large as the disk":                  {"Disk.data_bytes", "Disk.limit_bytes", "Disk.free_bytes", "Disk.total_bytes", "Disk.forecast.level_bytes"},
 	"grows with entries or elections":       {"NodeStanding.term", "NodeStanding.commit_index", "NodeStanding.applied_index", "NodeStanding.lag_entries", "ClusterStatus.term", "ClusterStatus.commit_index", "ClusterStatus.applied_index", "ClusterStatus.lag_entries", "ClusterStatus.last_index", "ClusterStatus.snapshot_index", "ClusterSnapshot.index", "ClusterNode.lag_entries", "ClusterNode.lag_bytes"},
 	"human-readable text":                   {"BatchError.error", "BatchError.detail", "Error.error", "Error.detail", "BatchRefusal.error", "BatchRefusal.detail", "DomainPending.error", "DomainPending.detail", "Warnings[]"},
 	"a position in the log":                 {"Scrub.index", "ScrubRequest.index", "NodeScrubRequest.index"},
 	"as many as the cluster has nodes":      {"Scrub.nodes"},
 	"a filter of the audit trail":           {"parameters.AuditAction", "parameters.AuditActor", "parameters.AuditObject"},
-	"limited by the flags of a send":        {"Delivery.callback_headers", "Delivery.callback_headers{}", "Delivery.failure_callback_headers", "Delivery.failure_callback_headers{}"},
+	"limited by the flags of a send":        {"Delivery.callback_headers", "Delivery.callback_headers{}", "Delivery.failure_callback_headers", "Delivery.failure_callback_headers{}", "ExportedDelivery.callback_headers", "ExportedDelivery.callback_headers{}", "ExportedDelivery.failure_callback_headers", "ExportedDelivery.failure_callback_headers{}"},
 	"as long as the attempt took":           {"CallbackBody.latency_ms"},
 	"as many as were merged":                {"AuditEntry.count"},
 	"an error's text":                       {"DryRun.skip_reason", "NodeScrub.detail", "Source.reason"},
 	"as the operator has set it":            {"Source.address", "SourceList.data"},
 	"as large as a source":                  {"Source.lag_seconds", "Source.pending", "Source.refused", "Source.accepted", "RefusedRequest.bytes", "RefusedRequest.key", "RefusedCount.count"},
 	"grows with the kinds, or the trouble":  {"Conditions.data", "Conditions.kinds", "Conditions.kinds[].total", "Condition.count"},
-	"a page or a stream, not a value":       {"responses.Metrics text/plain", "responses.Backup application/x-tar"},
+	"a page or a stream, not a value":       {"responses.Metrics text/plain", "responses.Backup application/x-tar", "responses.Export application/x-ndjson"},
 })
 
 // byPlace maps each place to the reason under which it is listed.
@@ -228,6 +228,7 @@ func TestEveryDocumentedResponse(t *testing.T) {
 	r.successes()
 	r.general("/v1", slices.Sorted(maps.Keys(c.Operations())))
 	r.particular()
+	r.exports()
 	r.duringUpgrade()
 	r.sessions()
 	finishRefusedJobs()

@@ -8,11 +8,12 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/test/must"
 )
 
-const serverPolicy = `{"source":"server","attempts_source":"server","max_attempts":25,"backoff":"exponential","base_delay_ms":1000,"max_delay_ms":3600000,` +
-	`"jitter":"full","timeout_ms":10000,"respect_retry_after":true,"retry_on":[]}`
+const serverPolicy = `{"source":"server","attempts_source":"server","timeout_source":"server","max_attempts":25,"backoff":"exponential","base_delay_ms":1000,"max_delay_ms":3600000,` +
+	`"jitter":"full","timeout_ms":30000,"respect_retry_after":true,"retry_on":[]}`
 
 func TestDefaultPolicyIsChangedFieldByField(t *testing.T) {
 	t.Parallel()
@@ -25,8 +26,8 @@ func TestDefaultPolicyIsChangedFieldByField(t *testing.T) {
 	s.do("PATCH", "/v1/default-policy", key, `{"timeout_ms":2000,"jitter":"up"}`).refused(400, "jitter", "full or none")
 	s.do("PATCH", "/v1/default-policy", key, `{"backoff":null,"retry_on":null,"jitter":"none","base_delay_ms":200,"respect_retry_after":false}`).want(200)
 	read := s.do("GET", "/v1/default-policy", key, "")
-	read.wantParts(200, `{"source":"account","attempts_source":"account","max_attempts":25,"backoff":"fixed","base_delay_ms":200,"max_delay_ms":3600000,`+
-		`"jitter":"none","timeout_ms":10000,"respect_retry_after":false,"retry_on":[409,423]}`)
+	read.wantParts(200, `{"source":"account","attempts_source":"account","timeout_source":"server","max_attempts":25,"backoff":"fixed","base_delay_ms":200,"max_delay_ms":3600000,`+
+		`"jitter":"none","timeout_ms":30000,"respect_retry_after":false,"retry_on":[409,423]}`)
 	s.do("PATCH", "/v1/default-policy", key, read.body).wantParts(200, read.body) // without a warning
 	s.do("GET", "/v1/default-policy", other, "").wantParts(200, serverPolicy)
 	for range 2 {
@@ -95,7 +96,7 @@ func TestOnlyTheOperatorRaisesTheLongestTimeout(t *testing.T) {
 	}
 }
 
-func TestSendGets25AttemptsUnlessNewerWorkWaitsOrReplacesIt(t *testing.T) {
+func TestSendGetsUpTo25AttemptsUnlessNewerWorkWaitsBehindIt(t *testing.T) {
 	t.Parallel()
 	s, key := startDev(t)
 	const target = `"target":"http://localhost:19999/"`
@@ -112,10 +113,10 @@ func TestSendGets25AttemptsUnlessNewerWorkWaitsOrReplacesIt(t *testing.T) {
 		}
 		return fmt.Sprint(got)
 	}
-	const defaults = "[25 25 5 5 25 5 25]"
+	const defaults = "[25 25 10 10 25 25 25]"
 	must.Equal(t, "without a policy", attempts(), defaults)
 	shown := s.do("PATCH", "/v1/default-policy", key, `{"timeout_ms":2000}`)
-	shown.wantParts(200, `"source":"account","attempts_source":"server","max_attempts":25`)
+	shown.wantParts(200, `"source":"account","attempts_source":"server","timeout_source":"account","max_attempts":25`)
 	must.Equal(t, "with a policy that names no number", attempts(), defaults)
 	s.do("PATCH", "/v1/default-policy", key, strings.Replace(shown.body, `:25,`, `:7,`, 1)).wantParts(200, `"attempts_source":"account"`)
 	must.Equal(t, "with a number", attempts(), "[7 7 7 7 25 7 7]")
@@ -131,4 +132,85 @@ func TestShownPolicyCanBeWrittenIntoASend(t *testing.T) {
 	policy := strings.Replace(s.do("GET", "/v1/default-policy", key, "").body, `:25,`, `:7,`, 1)
 	receipt := s.do("POST", "/v1/send", key, `{"target":"`+startReceiver(t, 200).url+`","delivery":`+policy+`}`).want(202)
 	s.do("GET", "/v1/deliveries/"+receipt["queue_id"].(string), key, "").wantParts(200, `"max_attempts":7`)
+}
+
+// storedPolicy returns the timeout of a send, and which of its attempts and its timeout are named.
+func (s *testServer) storedPolicy(key, send string) string {
+	d := s.do("GET", "/v1/deliveries/"+s.sendOK(key, send), key, "").want(200)
+	owner, err := s.engine.AuthenticateKey([]byte(key))
+	must.NoError(s.t, err)
+	id, _ := engine.ParseDeliveryID(d["queue_id"].(string))
+	stored, err := s.engine.Delivery(s.t.Context(), owner.Account, id, engine.ReadOptions{})
+	must.NoError(s.t, err)
+	return fmt.Sprint(d["attempts_source"], " ", d["attempts_left"], " ", stored.Timeout)
+}
+
+func TestNumberThatEqualsTheDefaultIsStillNamed(t *testing.T) {
+	t.Parallel()
+	s, key := startDev(t)
+	const byDefault, named = "server map[max:25 min:5] 30s", "<nil> map[max:25 min:25] 30s"
+	f := func(more, want string) {
+		t.Helper()
+		must.Equal(t, more, s.storedPolicy(key, later("http://localhost:19999/", more)), want)
+	}
+	f("", byDefault)
+	f(`,"queue":"a"`, "server map[max:10 min:5] 30s")
+	f(`,"delivery":{"max_attempts":null}`, byDefault)
+	f(`,"delivery":{"max_attempts":25}`, named)
+	f(`,"delivery":{"maxAttempts":25}`, named)
+	f(`,"delivery":{"max_attempts":25,"attempts_source":"server"}`, byDefault)
+	f(`,"delivery":{"attempts_source":"server","max_attempts":3}`, "<nil> map[max:3 min:3] 30s")
+	s.do("POST", "/v1/send", key, later("http://localhost:19999/", `,"delivery":{"attempts_source":"sever"}`)).refused(400, "delivery.attempts_source", "sever", "account or server")
+
+	s.do("PATCH", "/v1/default-policy", key, `{"max_attempts":25,"timeout_ms":10000}`).wantParts(200, `"attempts_source":"account","timeout_source":"account"`)
+	f("", "<nil> map[max:25 min:25] 10s")
+	s.do("PATCH", "/v1/default-policy", key, `{"timeout_source":"server"}`).wantParts(200, `"attempts_source":"account","timeout_source":"server"`)
+	f("", named)
+	s.do("PATCH", "/v1/default-policy", key, `{"attempts_source":"server"}`).want(200)
+	f("", byDefault)
+}
+
+func TestCopiesKeepTheDefaultAttempts(t *testing.T) {
+	t.Parallel()
+	s, key := startDev(t)
+	const target, callback = "http://localhost:19999/", `,"callback":{"target":"http://localhost:19999/done"}`
+	copyOf := func(more, from, to string) *response {
+		shown := s.do("GET", "/v1/deliveries/"+s.sendOK(key, later(target, more))+"?include=payload", key, "")
+		id := s.sendOK(key, strings.Replace(shown.body, from, to, 1))
+		return s.do("GET", "/v1/deliveries/"+id, key, "")
+	}
+	copyOf(`,"queue":"a"`+callback, "", "").wantParts(200, `"max_attempts":10,"attempts_source":"server"`, `"max_attempts":25,"attempts_source":"server"`)
+	copyOf("", `"max_attempts":25`, `"max_attempts":7`).wantParts(200, `"max_attempts":7,"attempts_left"`)
+	copyOf("", `{`, `{"delivery":{"max_attempts":25},`).wantParts(200, `"max_attempts":25,"attempts_left"`)
+
+	const unnamed = `"delivery":{"attempts_source":"server","max_attempts":25`
+	shown := s.do("PUT", "/v1/schedules/a", key, `{"cron":"@yearly","send":{"target":"`+target+`"`+callback+`}}`)
+	s.do("PUT", "/v1/schedules/a", key, strings.ReplaceAll(shown.body, `"POST"`, `"PUT"`)).wantParts(200, unnamed, `"attempts_source":"server","timeout_source":"server"`)
+	run := s.do("POST", "/v1/schedules/a/run", key, "").want(202)["queue_id"].(string)
+	s.do("GET", "/v1/deliveries/"+run, key, "").wantParts(200, `"attempts_source":"server"`, `"next_run_at":"`)
+	s.do("PATCH", "/v1/schedules/a", key, `{"send_change":{"delivery":{"max_attempts":25}}}`).wantParts(200, `"delivery":{"max_attempts":25`)
+}
+
+// Release 0.11.0 copied its ten seconds into every policy, and gave a schedule its own timeout nevertheless.
+func TestPolicyOfTheLastReleaseKeepsItsTimeoutForSendsOnly(t *testing.T) {
+	t.Parallel()
+	s, key := startDev(t)
+	owner, err := s.engine.AuthenticateKey([]byte(key))
+	must.NoError(t, err)
+	must.NoError(t, s.engine.Accounts().ChangeDefaultPolicy(t.Context(), owner.Account, func(*engine.Policy) (*engine.Policy, error) {
+		p := delivery.ServerPolicy()
+		p.Timeout, p.Unnamed = 10*time.Second, p.Unnamed&^delivery.FieldTimeout|delivery.CopiedTimeout
+		return &p, nil
+	}))
+	f := func(change, ofSend, ofSchedule string) {
+		t.Helper()
+		s.do("PATCH", "/v1/default-policy", key, change).want(200)
+		must.Equal(t, change, s.storedPolicy(key, later("http://localhost:19999/", "")), "server map[max:25 min:5] "+ofSend)
+		s.do("POST", "/v1/schedules", key, `{"cron":"@yearly","send":{"target":"http://localhost:19999/"}}`).wantParts(201, `"timeout_ms":`+ofSchedule+`,`)
+	}
+	f(`{"retry_on":[409]}`, "10s", "900000")
+	f(s.do("GET", "/v1/default-policy", key, "").body, "10s", "900000")
+	f(`{"timeout_ms":10000}`, "10s", "10000")
+	f(`{"timeout_ms":30000}`, "30s", "30000")
+	f(`{"timeout_source":"server"}`, "30s", "900000")
 }

@@ -156,7 +156,7 @@ func TestScheduleHasTheTimeoutOfAJob(t *testing.T) {
 	f("@daily", "", `"timeout_ms":900000,`)
 	f("*/2 * * * *", "", `"timeout_ms":120000,`)
 	f("@daily", `,"delivery":{"timeout_ms":10000}`, `"timeout_ms":10000,`)
-	f("@daily", `,"callback":{"target":"http://localhost:19999/"}`, `"timeout_ms":10000,`)
+	f("@daily", `,"callback":{"target":"http://localhost:19999/"}`, `"timeout_ms":30000,`)
 	s.do("PATCH", "/v1/default-policy", key, `{"max_attempts":2}`).want(200)
 	f("@daily", "", `"timeout_ms":900000,`)
 	s.do("PATCH", "/v1/default-policy", key, `{"timeout_ms":20000}`).want(200)

@@ -139,7 +139,7 @@ func TestSearchContinuesWithOlderDeliveries(t *testing.T) {
 	s := startServer(t, Options{Dev: true}, func(o *engine.Options) { o.RatePerMinute = engine.NoRateLimit })
 	key := s.account()
 	const send = `{"target":"http://localhost:19999/","delay_ms":3600000,"labels":["all"]`
-	s.do("POST", "/v1/send", key, send+`,"idempotency_key":"oldest"}`).want(202)
+	s.do("POST", "/v1/send", key, send+`,"ordering_key":"oldest","idempotency_key":"indexed"}`).want(202)
 	for range 51 {
 		s.do("POST", "/v1/send/batch", key, "["+strings.Repeat(send+"},", 999)+send+"}]").want(202)
 	}
@@ -151,6 +151,7 @@ func TestSearchContinuesWithOlderDeliveries(t *testing.T) {
 	}
 	second := s.do("GET", fmt.Sprint("/v1/search?q=oldest&cursor=", first["next_cursor"]), key, "").want(200)
 	must.Equal(t, "the second search", []any{len(second["data"].([]any)), second["complete"], second["next_cursor"]}, []any{1, true, nil})
+	must.Equal(t, "an idempotency key finds", s.kindsFound(key, "indexed", ""), "delivery")
 	common := s.do("GET", "/v1/search?q=all", key, "").want(200)
 	must.Equal(t, "a common label", []any{len(common["data"].([]any)), common["more"], common["complete"]}, []any{25, true, true})
 }

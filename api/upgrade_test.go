@@ -44,7 +44,8 @@ func startLeaderOf(t testing.TB, members raftstore.Members) (s *testServer, crea
 func (r *tour) duringUpgrade() {
 	s, created := startLeaderOf(r.t, mixedCluster{})
 	key := created["api_key"].(string)
-	r.ask(s, 409, "PATCH", "/v1/default-policy", "", key, `{"timeout_ms":2000}`).refused(409, "max_attempts", "n2", "upgrade")
+	r.ask(s, 409, "PATCH", "/v1/default-policy", "", key, `{"retry_on":[409]}`).refused(409, "policy", "n2", "upgrade")
+	r.ask(s, 409, "GET", exportRoute, "", key, "").refused(409, "export", "n2")
 	r.ask(s, 202, "POST", "/v1/send", "", key, later("http://localhost:19999/", ""))
-	r.ask(s, 200, "PATCH", "/v1/default-policy", "", key, `{"timeout_ms":2000,"max_attempts":9}`)
+	r.ask(s, 200, "PATCH", "/v1/default-policy", "", key, `{"timeout_ms":2000,"retry_on":[409]}`)
 }

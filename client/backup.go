@@ -77,7 +77,7 @@ func (c *Client) Backup(ctx context.Context, w io.Writer) error {
 func (c *Client) backup(ctx context.Context, w io.Writer) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	resp, err := c.beginBackup(ctx, cancel)
+	resp, err := c.beginStream(ctx, cancel, call{method: http.MethodGet, path: "/v1/backup", bearer: c.options.AdminToken}, "application/x-tar")
 	if err != nil {
 		return err
 	}
@@ -102,10 +102,10 @@ func (c *Client) backup(ctx context.Context, w io.Writer) error {
 	return nil
 }
 
-// beginBackup sends the request and waits for the response headers, up to the client's timeout.
-func (c *Client) beginBackup(ctx context.Context, cancel func()) (*http.Response, error) {
-	req := c.request(call{method: http.MethodGet, path: "/v1/backup", bearer: c.options.AdminToken})
-	req.Accept = "application/x-tar, application/json"
+// beginStream sends a request and waits for the response headers, up to the client's timeout.
+func (c *Client) beginStream(ctx context.Context, cancel func(), what call, mediaType string) (*http.Response, error) {
+	req := c.request(what)
+	req.Accept = mediaType + ", application/json"
 	untimed := c.http
 	untimed.Timeout = 0
 	late := func() bool { return false }

@@ -12,6 +12,12 @@ import (
 	"time"
 )
 
+// AttemptsLeft is how many attempts a pending send still makes if each fails and is retried.
+type AttemptsLeft struct {
+	Min int `json:"min"` // if each may have done the work, as after a timeout
+	Max int `json:"max"` // if each finds the receiver unavailable
+}
+
 // A Delivery is an accepted send with its history.
 type Delivery struct {
 	QueueID        string          `json:"queue_id"`
@@ -26,8 +32,10 @@ type Delivery struct {
 	Metadata       json.RawMessage `json:"metadata,omitempty"`
 	Labels         []string        `json:"labels,omitempty"`
 	MaxAttempts    int             `json:"max_attempts"`
-	TimeoutMS      int64           `json:"timeout_ms,omitempty"` // of each attempt, if it is above 30 s
-	NextAttemptAt  *time.Time      `json:"next_attempt_at"`      // nil: no further attempt
+	AttemptsSource string          `json:"attempts_source,omitempty"` // "server" if the number of attempts depends on how they fail
+	AttemptsLeft   AttemptsLeft    `json:"attempts_left,omitzero"`    // only for a pending send
+	TimeoutMS      int64           `json:"timeout_ms,omitempty"`      // of each attempt, if it is above 30 s
+	NextAttemptAt  *time.Time      `json:"next_attempt_at"`           // nil: no further attempt
 	ExpiresAt      *time.Time      `json:"expires_at,omitempty"`
 	FlowKey        *string         `json:"flow_key,omitempty"`
 	BodyBytes      int64           `json:"body_bytes"`
@@ -49,6 +57,7 @@ type Delivery struct {
 	// For the run of a schedule.
 	ScheduleID string    `json:"schedule_id,omitempty"`
 	PlannedAt  time.Time `json:"planned_at,omitzero"`
+	NextRunAt  time.Time `json:"next_run_at,omitzero"` // its default attempts beyond five end then
 
 	MessageID   string `json:"message_id,omitempty"` // empty for a send
 	EventType   string `json:"event_type,omitempty"`

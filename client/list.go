@@ -106,12 +106,18 @@ func (f Filter) fields() map[string]string {
 	return fields
 }
 
-// page returns one page of a list of deliveries.
-func (c *Client) page(ctx context.Context, path string, f Filter) (Page, error) {
-	call, q := c.do, url.Values{}
+// query returns the filter's fields as parameters.
+func (f *Filter) query() url.Values {
+	q := url.Values{}
 	for name, value := range f.fields() {
 		q.Set(name, value)
 	}
+	return q
+}
+
+// page returns one page of a list of deliveries.
+func (c *Client) page(ctx context.Context, path string, f Filter) (Page, error) {
+	call, q := c.do, f.query()
 	if f.AccountID != "" {
 		call = c.doAdmin
 		q.Set("account_id", f.AccountID)

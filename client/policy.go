@@ -8,10 +8,8 @@ import (
 // A DefaultPolicy is the policy that an account's sends start from. All its fields are set.
 type DefaultPolicy struct {
 	Policy
-	Source string `json:"source"` // "account", or "server" if the account has none
-	// AttemptsSource is "server" unless the account's policy names MaxAttempts. Some sends then get fewer.
-	AttemptsSource string   `json:"attempts_source,omitempty"`
-	Warnings       []string `json:"warnings,omitempty"`
+	Source   string   `json:"source"` // "account", or "server" if the account has none
+	Warnings []string `json:"warnings,omitempty"`
 }
 
 // DefaultPolicy returns the account's default policy, or the server's if it has none.

@@ -90,6 +90,12 @@ type Policy struct {
 	// other 4xx except 408 and 429 rejects the delivery. It is a pointer so that policies can be
 	// compared with ==.
 	RetryOn *[]int `json:"retry_on,omitempty"`
+
+	// AttemptsSource is "server" if MaxAttempts is the server's default, whose number depends on how the
+	// attempts fail. TimeoutSource is "server" if TimeoutMS is the default, which a stream may outlast. In
+	// a request, "server" selects that default, unless another value stands beside it.
+	AttemptsSource string `json:"attempts_source,omitempty"`
+	TimeoutSource  string `json:"timeout_source,omitempty"`
 }
 
 // A Receipt confirms that a send is durable. It will be delivered or become a dead letter.

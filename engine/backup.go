@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -16,6 +18,7 @@ import (
 	"github.com/harepost/harepost/engine/internal/upkeep/erasure"
 	"github.com/harepost/harepost/engine/internal/upkeep/lineagestore"
 	"github.com/harepost/harepost/engine/state"
+	"github.com/harepost/harepost/internal/cputime"
 	"github.com/harepost/harepost/internal/lineage"
 )
 
@@ -29,7 +32,7 @@ const backupFlushWait = 5 * time.Second
 // and every attempt recorded before [Engine.Backup] was called.
 //
 // It consists of hard links to the state's files and a copy of the log entries that they need. It
-// takes little space at first, but the linked files cannot be freed until it is closed.
+// takes little space at first, but a linked file cannot be freed until it is written.
 type Backup struct {
 	// Manifest is written into the backup. The caller may set its version.
 	Manifest backup.Manifest
@@ -169,6 +172,7 @@ func (b *Backup) list(fs vfs.FS, dir, from, as string) error {
 	if err != nil {
 		return err
 	}
+	slices.Sort(names) // retention drops the oldest tables next
 	for _, name := range names {
 		if name == lockName {
 			continue
@@ -194,40 +198,82 @@ func (b *Backup) Bytes() (n int64) {
 
 // Write writes the backup in the format of package backup. It fails if ctx ends or the engine is
 // closed. After an error the output is incomplete, which readers of the format detect.
+//
+// It may be called only once, because it removes each file that it has written.
 func (b *Backup) Write(ctx context.Context, w io.Writer) error {
 	bw, err := backup.NewWriter(w, b.Manifest)
 	if err != nil {
 		return err
 	}
-	for _, f := range b.files {
-		if err := b.add(ctx, bw, f); err != nil {
+	r := &backupReader{ctx: ctx, engine: b.engine}
+	var checkedAt time.Time
+	for i, f := range b.files {
+		if time.Since(checkedAt) >= time.Second {
+			r.givesWay, checkedAt = b.heldBytes(b.files[i:]) < b.Bytes()/backupHurryPart, time.Now()
+		}
+		if err := r.move(bw, f); err != nil {
 			return err
 		}
 	}
 	return bw.Close()
 }
 
-func (b *Backup) add(ctx context.Context, w *backup.Writer, f backupFile) (err error) {
-	file, err := b.engine.opts.FS.Open(f.path, vfs.SequentialReadsOption)
+// heldBytes returns the size of the tables that the state has deleted. If it cannot tell, it counts all.
+func (b *Backup) heldBytes(files []backupFile) (n int64) {
+	fs := b.engine.opts.FS
+	names, _ := fs.List(fs.PathJoin(b.engine.dir, stateDir))
+	slices.Sort(names)
+	for _, f := range files {
+		if _, isInUse := slices.BinarySearch(names, fs.PathBase(f.path)); !isInUse && strings.HasSuffix(f.name, ".sst") {
+			n += f.size
+		}
+	}
+	return n
+}
+
+const (
+	// On a busy server, a backup pauses after each backupStepBytes. It then writes up to 32 MiB a second.
+	backupStepBytes, backupPause = 256 << 10, 8 * time.Millisecond
+
+	// It makes no pauses while 1/backupHurryPart of it is on the disk only for its sake.
+	backupHurryPart = 10
+)
+
+// A backupReader reads the files of a backup in turn. It fails once ctx ends or the engine stops.
+type backupReader struct {
+	ctx    context.Context
+	engine *Engine
+	file   io.Reader
+
+	job       cputime.SideJob
+	givesWay  bool
+	stepBytes int
+}
+
+// move adds a file to the backup, and removes it.
+func (r *backupReader) move(w *backup.Writer, f backupFile) error {
+	fs := r.engine.opts.FS
+	file, err := fs.Open(f.path, vfs.SequentialReadsOption)
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, file.Close()) }()
-	return w.Add(f.name, f.size, &interruptible{file, ctx, b.engine})
+	r.file = file
+	if err := errors.Join(w.Add(f.name, f.size, r), file.Close()); err != nil {
+		return err
+	}
+	return fs.Remove(f.path)
 }
 
-// interruptible is a reader that fails once ctx ends or the engine stops.
-type interruptible struct {
-	io.Reader
-	ctx    context.Context
-	engine *Engine
-}
-
-func (r *interruptible) Read(p []byte) (int, error) {
+func (r *backupReader) Read(p []byte) (int, error) {
 	if err := errors.Join(r.ctx.Err(), r.engine.core.Err()); err != nil {
 		return 0, err
 	}
-	return r.Reader.Read(p)
+	n, err := r.file.Read(p)
+	if r.stepBytes += n; r.stepBytes >= backupStepBytes && r.givesWay {
+		r.stepBytes = 0
+		r.job.GiveWay(backupPause)
+	}
+	return n, err
 }
 
 // Close removes the backup's staging directory. It may be called twice.

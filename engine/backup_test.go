@@ -15,6 +15,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/harepost/harepost/engine/backup"
+	"github.com/harepost/harepost/test/must"
 )
 
 // unpack writes a backup's files into a directory of fs.
@@ -265,6 +266,34 @@ func TestBackupCleansUpAfterWriteError(t *testing.T) {
 	b.Close()
 	if names, _ := fs.List("data"); slices.Contains(names, backupDir) {
 		t.Errorf("%s is left", fmt.Sprint(names))
+	}
+}
+
+// A link would keep a table on the disk after retention has dropped it.
+func TestBackupReleasesEachFileThatItHasWritten(t *testing.T) {
+	t.Parallel()
+	fs := vfs.NewMem()
+	e := openEngine(t, testOptions(t, fs))
+	a, target := newAccount(t, e), receiver(t, func(http.ResponseWriter, *http.Request) {})
+	for i := range 40 {
+		r, err := e.Send(t.Context(), a, sendTo(target, noise(i, 32<<10)))
+		must.NoError(t, err)
+		await(t, e, a, r.ID)
+	}
+	b, err := e.Backup(t.Context())
+	must.NoError(t, err)
+	defer b.Close()
+	if err := b.Write(t.Context(), &shortWriter{int(b.Bytes() * 3 / 4), io.ErrShortWrite}); !errors.Is(err, io.ErrShortWrite) {
+		t.Fatal(err)
+	}
+	var heldBytes int64
+	for _, f := range b.files {
+		if _, err := fs.Stat(f.path); err == nil {
+			heldBytes += f.size
+		}
+	}
+	if heldBytes > b.Bytes()*6/10 {
+		t.Errorf("after three quarters, the backup holds %d of its %d bytes", heldBytes, b.Bytes())
 	}
 }
 

@@ -234,15 +234,16 @@ func (b *batch) prepare(sends []int) {
 
 // proposeOnce is propose, unless the send is a duplicate. The batch holds its key.
 func (b *batch) proposeOnce(i int, s *Send, hash [16]byte) {
-	if r, found, err := b.engine.acceptedBefore(b.account, s, &hash); err != nil || found {
+	as := identity{hash: hash}
+	if r, found, err := b.engine.acceptedBefore(b.account, s, &as); err != nil || found {
 		b.results[i] = SendResult{r, err}
 		return
 	}
-	b.propose(i, s, &hash)
+	b.propose(i, s, &as)
 }
 
-func (b *batch) propose(i int, s *Send, hash *[16]byte) {
-	p, err := b.engine.prepare(b.account, s, hash, b.now)
+func (b *batch) propose(i int, s *Send, as *identity) {
+	p, err := b.engine.prepare(b.account, s, as, b.now)
 	if err == nil && b.wrap != nil {
 		if p.Data = b.wrap(i, p.Data); len(p.Data) > b.engine.log.MaxCommandBytes() {
 			err = ErrTooLarge

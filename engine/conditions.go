@@ -72,9 +72,6 @@ func (e *Engine) writeConditionMetrics(out io.Writer) {
 	receivers.WriteCertificateMetrics(out, watched, e.core.Now())
 }
 
-// maxStorageShare is the used share of the disk, or of the data's limit, from which storage is low.
-const maxStorageShare = 0.9
-
 // reportNode reports the trouble of this node's storage, keys, clock and network.
 func (e *Engine) reportNode(s *condition.Survey) error {
 	server := condition.Subject{Type: condition.OfServer}
@@ -105,22 +102,11 @@ func (e *Engine) reportNode(s *condition.Survey) error {
 			Cause: "Deliveries wait: " + o.Detail + ".", Command: condition.Command("top"), Code: string(o.Cause), Detail: o.Detail,
 		})
 	}
-	purge, effect := condition.Command("dead-letters purge --help"), "sends are refused"
-	if !e.core.IsLeader() {
-		effect = "this follower could not take over from the leader"
-	}
-	switch d, err := e.DiskUsage(); {
-	case errors.Is(err, ErrClosed):
-	case err != nil:
+	usage, err := e.DiskUsage()
+	if err == nil {
+		e.outlook.Report(s, usage)
+	} else if !errors.Is(err, ErrClosed) {
 		return err
-	case e.space.IsShort():
-		add(condition.StorageFull, 1, purge, "The disk is full, so %s.", effect)
-	case d.Full:
-		add(condition.StorageFull, 1, purge, "The data is at the server's limit, so %s.", effect)
-	case d.TotalBytes > 0 && float64(d.TotalBytes-d.FreeBytes) > maxStorageShare*float64(d.TotalBytes):
-		add(condition.StorageLow, 1, purge, "The disk has only %s free of %s.", phrase.Bytes(d.FreeBytes), phrase.Bytes(d.TotalBytes))
-	case d.LimitBytes > 0 && float64(d.DataBytes) > maxStorageShare*float64(d.LimitBytes):
-		add(condition.StorageLow, 1, purge, "The data takes %s of --max-data-bytes %s, above which finished deliveries and messages are deleted early, and then dead letters.", phrase.Bytes(d.DataBytes), phrase.Bytes(d.LimitBytes))
 	}
 	return nil
 }

@@ -63,7 +63,7 @@ func TestDamagedStateFileFailsOnlyItsReads(t *testing.T) {
 			_, err := e.Deliveries().List(a, Filter{}, DeliveryID{}, 10)
 			return err
 		}},
-		"repeated send": {space: 'i', request: func(e *Engine, a AccountID, _ DeliveryID) error {
+		"repeated send": {space: 'x', request: func(e *Engine, a AccountID, _ DeliveryID) error {
 			_, err := e.Send(ctx, a, send("first"))
 			return err
 		}},

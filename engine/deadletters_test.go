@@ -194,7 +194,7 @@ func TestSizeLimitDropsDeadLettersLastAndSaysSo(t *testing.T) {
 		must.Equal(t, "after delivered sends", s.statuses(dead, delivered), "dead_letter gone")
 		flood("/404")
 		must.Equal(t, "after dead letters", s.statuses(dead), "gone")
-		if !strings.HasSuffix(advice, "deleted early, and then dead letters.") {
+		if !strings.HasSuffix(advice, "the oldest dead letters are deleted.") {
 			t.Errorf("the warning is %q", advice)
 		}
 	})

@@ -10,6 +10,12 @@ import (
 // ReadOptions select the optional parts of a delivery to read.
 type ReadOptions = reads.ReadOptions
 
+// An Export selects the deliveries that have ended in a period, and Exported is one of them.
+type (
+	Export   = reads.Export
+	Exported = reads.Exported
+)
+
 // Delivery returns a delivery, or ErrNotFound. A delivery is visible as soon as its Send returns.
 func (e *Engine) Delivery(_ context.Context, a AccountID, id DeliveryID, o ReadOptions) (Delivery, error) {
 	return e.reads.Get(a, id, o)

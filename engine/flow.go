@@ -37,8 +37,7 @@ func (e *Engine) isDuplicate(a AccountID, s *Send) (bool, error) {
 	if !s.isIdempotent() {
 		return false, nil
 	}
-	hash := idempotencyHash(s)
-	_, found, err := e.findDuplicate(a, s, &hash)
+	_, found, err := e.findDuplicate(a, s, &identity{hash: idempotencyHash(s)})
 	return found, err
 }
 

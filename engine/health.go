@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/engine/internal/core"
+	"github.com/harepost/harepost/engine/internal/limits/space"
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/internal/panics"
 )
@@ -106,12 +107,7 @@ func (e *Engine) Now() time.Time { return e.core.Now() }
 func (e *Engine) ClockLeap() time.Duration { return e.core.Clock.Lead() }
 
 // DiskUsage describes the storage of this node.
-type DiskUsage struct {
-	DataBytes             int64 // log and state
-	LimitBytes            int64 // Options.MaxDataBytes
-	FreeBytes, TotalBytes int64 // of the file system; -1 if unknown
-	Full                  bool  // sends are refused for lack of space
-}
+type DiskUsage = space.Usage
 
 // maxUsageWait is how long DiskUsage waits for a measurement. A hanging disk blocks one: Pebble's metrics
 // wait for the sync of its manifest, and a network file system asks its server for the free space.
@@ -142,7 +138,7 @@ func (e *Engine) DiskUsage() (DiskUsage, error) {
 func (e *Engine) measureUsage(st *state.State) error {
 	u := DiskUsage{
 		DataBytes: e.quota.DataBytes(st), LimitBytes: e.opts.MaxDataBytes, FreeBytes: -1, TotalBytes: -1,
-		Full: e.core.Space.IsFull(),
+		Full: e.core.Space.IsFull(), Forecast: e.outlook.Forecast(),
 	}
 	if disk, err := e.opts.FS.GetDiskUsage(e.dir); err == nil {
 		u.FreeBytes, u.TotalBytes = int64(disk.AvailBytes), int64(disk.TotalBytes)

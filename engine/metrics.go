@@ -25,6 +25,10 @@ func (e *Engine) registerGauges() {
 		u, _ := e.DiskUsage() // zero once the engine is closed
 		return float64(u.DataBytes)
 	})
+	gauge("harepost_disk_free_bytes", func() float64 {
+		u, _ := e.DiskUsage()
+		return float64(u.FreeBytes)
+	})
 	gauge("harepost_data_limit_bytes", func() float64 { return float64(e.opts.MaxDataBytes) })
 	gauge("harepost_state_damaged_files", func() float64 { return float64(e.DamagedFiles()) })
 	gauge("harepost_duplicate_filter_bytes", func() float64 { n, _, _ := e.state().DuplicateFilter(); return float64(n) })
@@ -100,6 +104,9 @@ func (e *Engine) CountInvalid(sends int) { e.core.Metrics.CountRefusals(meter.Re
 
 // countOverload counts a refused send if err is ErrOverloaded or ErrStorageFull.
 func (e *Engine) countOverload(err error) {
+	if errors.Is(err, core.ErrDiskFull) || errors.Is(err, ErrStorageFull) {
+		e.outlook.NoteRefusal()
+	}
 	switch {
 	case errors.Is(err, ErrOverloaded):
 		e.core.Metrics.CountRefusal(meter.RefusedOverload)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/internal/limits/admission"
 	"github.com/harepost/harepost/engine/internal/limits/budget"
 	"github.com/harepost/harepost/engine/internal/limits/space"
@@ -71,6 +72,10 @@ type Options struct {
 	// MaxLongInFlight bounds the further attempts of sends that take more than 30 s. Default
 	// MaxInFlight.
 	MaxLongInFlight int
+
+	// MaxStreamTime is the timeout of an attempt whose receiver has begun to stream a 2xx, unless the send
+	// has named a timeout. Default 15 min.
+	MaxStreamTime time.Duration
 
 	// MaxPayloadBytesInFlight bounds the payloads above 16 KiB that attempts hold until their request
 	// is written. Further deliveries wait. Default 256 MiB.
@@ -255,6 +260,9 @@ func (o *FanOutOptions) withDefaults() {
 	o.EndpointsPerApp = cmp.Or(o.EndpointsPerApp, 1000)
 }
 
+// MinDataBytes is the smallest MaxDataBytes that suits a server.
+const MinDataBytes = space.MinLimitBytes
+
 func (o *Options) withDefaults() {
 	o.FanOut.withDefaults()
 	o.FanOut.BudgetBytes = cmp.Or(o.FanOut.BudgetBytes, budget.DefaultBytes(o.MaxDataBytes))
@@ -263,6 +271,7 @@ func (o *Options) withDefaults() {
 		o.AdviseInFlight = func(value int) (string, bool) { return fmt.Sprint("set the engine's MaxInFlight to ", value), false }
 	}
 	o.MaxLongInFlight = cmp.Or(o.MaxLongInFlight, o.MaxInFlight)
+	o.MaxStreamTime = cmp.Or(o.MaxStreamTime, delivery.MaxStreamTime)
 	o.MaxPayloadBytesInFlight = cmp.Or(o.MaxPayloadBytesInFlight, 256<<20)
 	o.LaneConcurrency = cmp.Or(o.LaneConcurrency, 160)
 	o.BreakerFailures = cmp.Or(o.BreakerFailures, 10)
@@ -280,7 +289,7 @@ func (o *Options) withDefaults() {
 	o.Logger = cmp.Or(o.Logger, slog.Default())
 }
 
-// fitSizes sets the default sizes of the log and the memtables. They leave most of MaxDataBytes, or
+// fitSizes sets the default sizes of the log, the memtables and the tables. They leave most of MaxDataBytes, or
 // of a disk below 4 GiB, for deliveries, and most of a memory budget below 1 GiB. It returns the
 // number of bytes to keep free on the disk. dir must exist.
 //
@@ -299,18 +308,20 @@ func (o *Options) fitSizes(dir string) (reserve int64) {
 	}
 	if o.MaxDataBytes > 0 {
 		capacity = o.MaxDataBytes
+		// The tables follow the memtables. Each step at the limit rewrites the table in which it cuts, and
+		// a compaction holds up to 50 tables twice.
+		memTable = min(max(capacity/32, 1<<20), memTable)
 	}
 	if disk, err := o.FS.GetDiskUsage(dir); err == nil { // some file systems do not report it
 		capacity = min(capacity, int64(disk.TotalBytes))
 		reserve = min(int64(disk.TotalBytes/space.ReservePart), space.MaxReserve)
 		// A compaction rewrites a few memtables and the level below. That must fit the reserve.
 		memTable = min(max(reserve/12, 256<<10), memTable)
-		o.State.BaseLevelBytes = cmp.Or(o.State.BaseLevelBytes, 2*memTable)
 	}
-	part := min(max(capacity/32, 1<<20), 64<<20)
-	o.LogSegmentBytes = cmp.Or(o.LogSegmentBytes, part)
+	o.LogSegmentBytes = cmp.Or(o.LogSegmentBytes, min(max(capacity/32, 1<<20), 64<<20))
 	o.LogBytes = cmp.Or(o.LogBytes, min(capacity/4, 512<<20))
-	o.State.MemTableBytes = cmp.Or(o.State.MemTableBytes, min(part, memTable))
+	o.State.MemTableBytes = cmp.Or(o.State.MemTableBytes, memTable)
+	o.State.BaseLevelBytes = cmp.Or(o.State.BaseLevelBytes, 2*memTable)
 	// In-memory deliveries pin log entries, and must not pin more than LogBytes.
 	o.State.InMemoryLogBytes = cmp.Or(o.State.InMemoryLogBytes, min(o.LogBytes/2, 128<<20))
 	o.State.InMemoryBytes = cmp.Or(o.State.InMemoryBytes, min(o.LogBytes/4, inMemory))

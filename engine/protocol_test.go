@@ -11,17 +11,26 @@ import (
 	"github.com/harepost/harepost/test/must"
 )
 
-func TestFirstLeaderPutsBaseProtocolIntoEffectBeforeAnythingElse(t *testing.T) {
+func TestNewStoreStartsAtTheNewestProtocolThatEveryNodeReads(t *testing.T) {
 	t.Parallel()
+	for _, version := range []int{protocol.Base, protocol.Newest} {
+		checkFirstProtocol(t, version)
+	}
+}
+
+// checkFirstProtocol checks that the first command puts a version into effect, and that the next leader keeps it.
+func checkFirstProtocol(t *testing.T, version int) {
 	log := newSharedLog(1)
+	log.hasOlderNode.Store(version < protocol.Newest)
 	first, second := log.member(), log.member()
 	old, next := openMember(t, first, vfs.NewMem()), openMember(t, second, vfs.NewMem())
 	must.Equal(t, "the protocol without a leader", old.RequiredProtocol(), 0)
 	first.lead(t)
 	newAccount(t, old)
 	first.follow(t)
+	log.hasOlderNode.Store(false)
 	second.lead(t)
-	must.Equal(t, "the protocol of the next leader", next.RequiredProtocol(), protocol.Base)
+	must.Equal(t, "the protocol of the next leader", next.RequiredProtocol(), version)
 
 	log.mu.Lock()
 	defer log.mu.Unlock()

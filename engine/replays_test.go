@@ -7,9 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/fanout"
-	"github.com/harepost/harepost/engine/internal/stored/protocol"
 	"github.com/harepost/harepost/internal/queue"
 	"github.com/harepost/harepost/test/must"
 )
@@ -93,23 +91,6 @@ func TestFailedReplayBlocksItsKeyOnlyIfTheSendWasNeverDelivered(t *testing.T) {
 			})
 		})
 	}
-}
-
-// Release 0.10.0 writes this command, and must find the same state.
-func TestFailedReplayOfADeliveredSendBlocksItsKeyUnderTheLastProtocol(t *testing.T) {
-	eachKeeping(t, nil, func(t *testing.T, s keptShop) {
-		id := s.postOnce("/200,409", withKey)
-		replay := command.Control{Kind: JobReplay, Account: s.a, At: s.e.Now().UnixMilli(), IDs: []DeliveryID{id}}
-		s.check(s.e.core.Propose(t.Context(), s.e.core.Term(), command.AppendControl(nil, &replay)))
-		s.after(time.Second)
-		s.keep()
-		next := s.postOnce("/200", withKey)
-		must.Equal(t, "the send and the next", s.statuses(id, next), "rejected queued")
-		must.Equal(t, "the protocol", s.e.RequiredProtocol(), protocol.Base)
-		s.verify()
-		s.replay(id)
-		must.Equal(t, "after a replay by this release", s.statuses(id, next), "rejected delivered")
-	})
 }
 
 func TestStatisticsCountADeliveryOnceForEachResult(t *testing.T) {

@@ -640,7 +640,7 @@ func TestClockThatIsSetBackALittleRepeatsNoRun(t *testing.T) {
 func TestScheduleStoresEveryParameterOfASend(t *testing.T) {
 	t.Parallel()
 	withPlanner(t, "2027-01-01 09:00Z", nil, func(t *testing.T, p *planner) {
-		forOneSend := []string{"IdempotencyKey", "FormerIdempotencyKey", "DeduplicateContent", "NotBefore", "ExpiresAt", "Params.ScheduleID", "Params.PlannedAt", "Params.Traceparent"}
+		forOneSend := []string{"IdempotencyKey", "FormerIdempotencyKey", "DeduplicateContent", "NotBefore", "ExpiresAt", "Params.ScheduleID", "Params.PlannedAt", "Params.NextRunAt", "Params.Traceparent"}
 		eachParameter(func(path string, s *Send) {
 			_, _, err := p.e.Schedules().Update(t.Context(), p.a, "s", true, func(set *ScheduleSettings) error { set.Cron, set.Send = "@yearly", templateOf(s, 0); return nil })
 			must.NoError(t, err)

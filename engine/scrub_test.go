@@ -171,6 +171,31 @@ func TestScrubThatWaitsForABackupIsStalledOnlyWhenOverdue(t *testing.T) {
 	})
 }
 
+func TestUnaskedScrubRewritesNothingDuringABackupUnlessThatLastsForHours(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		secret, s := marker.New(), newShop(t, nil)
+		msg := s.create(secret)
+		b, err := s.e.Backup(t.Context())
+		s.check(err)
+		defer b.Close()
+		erasures["expunged"](s, msg)
+		synctest.Sleep(2 * time.Minute)
+		for _, step := range []struct {
+			after  time.Duration
+			isKept bool
+		}{{13 * time.Hour, true}, {4 * time.Hour, false}} {
+			s.skip(step.after)
+			synctest.Sleep(2 * time.Minute)
+			names, err := marker.Files(s.opts.FS, "data/"+walDir, secret)
+			s.check(err)
+			if isKept := len(names) > 0; isKept != step.isKept {
+				t.Errorf("after %s the payload is in %v", s.e.scrubber.Age(), names)
+			}
+		}
+	})
+}
+
 func TestBodiesOfDeletedAccountLeaveTheDisk(t *testing.T) {
 	t.Parallel()
 	secret, s := marker.New(), newShop(t, nil)

@@ -21,6 +21,8 @@ type sharedLog struct {
 	entries [][][]byte // commands; the first has index 1
 	leader  *member
 	term    uint64
+
+	hasOlderNode atomic.Bool // of the last release
 }
 
 func newSharedLog(seed uint64) *sharedLog {
@@ -159,7 +161,12 @@ func (m *member) AppendBatch(term uint64, batch []Proposal) error {
 	return nil
 }
 
-func (m *member) OldestProtocol() (version int, node string) { return Protocol, "n1" }
+func (m *member) OldestProtocol() (version int, node string) {
+	if m.shared.hasOlderNode.Load() {
+		return BaseProtocol, "n2"
+	}
+	return Protocol, "n1"
+}
 
 func (m *member) Scrub(context.Context) error { return nil }
 

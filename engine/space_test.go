@@ -174,14 +174,14 @@ func TestFlushRequestsOnFullDiskDoNotBlock(t *testing.T) {
 	}
 }
 
-// The log and the memtables shrink to fit a small disk.
+// The log, the memtables and the tables shrink to fit a small disk or limit.
 func TestSizesFollowASmallDisk(t *testing.T) {
 	t.Parallel()
 	sizes := func(total uint64, limit, segment, logBytes, reserve, memTable int64) {
 		t.Helper()
 		o := Options{FS: &disk{FS: vfs.NewMem(), total: total}, MaxDataBytes: limit}
 		if got := o.fitSizes("data"); got != reserve || o.LogSegmentBytes != segment || o.LogBytes != logBytes || o.State.MemTableBytes != memTable ||
-			o.State.InMemoryLogBytes > logBytes/2 {
+			o.State.BaseLevelBytes != 2*memTable || o.State.InMemoryLogBytes > logBytes/2 {
 			t.Errorf("disk of %d, limit %d: reserve %d, segments %d, log %d, %+v", total, limit, got, o.LogSegmentBytes, o.LogBytes, o.State)
 		}
 	}

@@ -24,6 +24,10 @@ func (e *Engine) openStores(dir string) error {
 	reserve := e.opts.fitSizes(dir)
 	e.space = space.NewMonitor(e.core, e.opts.FS, dir, reserve, e.compactor)
 	e.quota = e.retention.NewQuota(e.opts.MaxDataBytes, e.opts.LogBytes, e.opts.IdempotencyWindow, e.compactor.RequestAll)
+	e.outlook = space.NewOutlook(e.space, e.quota, space.OutlookOptions{
+		Finished: e.opts.RetainFinished, Payloads: e.opts.RetainPayload, Messages: e.opts.FanOut.RetainMessages,
+		IdempotencyWindow: e.opts.IdempotencyWindow, LimitBytes: e.opts.MaxDataBytes, InCluster: e.opts.Replica != nil,
+	})
 	so := &e.opts.State
 	so.FS = space.LimitCompactions(e.opts.FS, min(e.opts.LogSegmentBytes+2*so.MemTableBytes, reserve), &e.compacted)
 	so.Logger, so.Durable = e.opts.Logger, e.release

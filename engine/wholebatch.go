@@ -45,7 +45,7 @@ func (b *batch) checkEncoding(s *Send) error {
 	_, need := params.Encode(&s.Params)
 	err := e.core.CheckProtocol(need)
 	if mayBeTooLarge := len(s.Body) > e.log.MaxCommandBytes()/2 || s.hasCallbacks(); err == nil && mayBeTooLarge {
-		_, err = e.encodeSend(b.account, s, new([16]byte), b.now)
+		_, err = e.encodeSend(b.account, s, new(identity), b.now)
 	}
 	return err
 }

@@ -34,7 +34,7 @@ type conn struct {
 	reused    bool
 	proven    bool // the pool has handed it out
 	busy      bool // it was idle for less than busyIdle before this attempt
-	keptAlive bool // see keepAliveFor
+	keptAlive bool // see keepAlive
 	quiet     bool // see checkTLSForBatch
 
 	hasAlternative bool // dest has another address of remote's family
@@ -84,7 +84,7 @@ func (c *conn) rest() {
 // readBy sets the read deadline and leaves the write deadline unchanged.
 func (c *conn) readBy(deadline time.Time) {
 	if c.http2 != nil {
-		c.http2.readBy(deadline)
+		c.http2.timeout.Reset(time.Until(deadline))
 		return
 	}
 	c.deadline = time.Time{}

@@ -62,7 +62,7 @@
 //     a Result comes from a target, except Body, Headers, Response, the names in a refused
 //     certificate, and the reason that a proxy gives for a failure (proxyverdict.go).
 //   - A job that streams its response is the exception to the last two rules. After a 2xx without a
-//     length, the body of a Request.Job is read until it ends or until the deadline, whatever its size.
+//     length, the body of a Request.Job is read until it ends or until its deadline, whatever its size.
 //     If it does not end properly, the attempt fails, and its Result has no status (stream.go).
 //
 // # Several addresses
@@ -89,8 +89,9 @@
 //
 // # Long waits
 //
-// A request with a timeout above 30 s turns on TCP keep-alive. If the request is a job, it must also
-// connect within 20 s. An [Interrupt] lets another goroutine end such a request early (long.go).
+// A request with a timeout above 30 s turns on TCP keep-alive, and so does the wait for a stream with a
+// StreamTimeout. A job with such a timeout must also connect within 20 s. An [Interrupt] lets another
+// goroutine end such a request early (long.go).
 //
 // # Restrictions
 //

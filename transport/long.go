@@ -26,9 +26,9 @@ func (r *Request) setupDeadline(res *Result, began time.Time) time.Time {
 	return deadline
 }
 
-// keepAliveFor turns on TCP keep-alive before the connection's first long request.
-func (c *conn) keepAliveFor(req *Request) {
-	if req.Timeout > longTimeout && !c.keptAlive {
+// keepAlive turns on TCP keep-alive, before the connection's first long wait.
+func (c *conn) keepAlive() {
+	if !c.keptAlive {
 		c.keptAlive = true
 		c.socket.SetKeepAliveConfig(longKeepAlive)
 	}

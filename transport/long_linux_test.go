@@ -1,11 +1,14 @@
 package transport
 
 import (
+	"fmt"
 	"net/http"
 	"testing"
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/harepost/harepost/test/must"
 )
 
 func TestOnlyLongTimeoutTurnsOnKeepAlive(t *testing.T) {
@@ -17,14 +20,25 @@ func TestOnlyLongTimeoutTurnsOnKeepAlive(t *testing.T) {
 		req := to(receiver(t, responding(func(*http.Request, string) string { return reply(200, "") })), "POST", "/", "{}")
 		req.Timeout = timeout
 		do(tr, req)
-		c := tr.pool.get(destination{host: req.Host, port: req.Port})
-		if c == nil {
-			t.Fatal("the connection was not kept")
-		}
-		got := -1
-		c.socket.Control(func(fd uintptr) { got, _ = unix.GetsockoptInt(int(fd), unix.SOL_SOCKET, unix.SO_KEEPALIVE) })
-		if tr.pool.drop(c, reasonFailed); got != want {
-			t.Errorf("with a timeout of %v, SO_KEEPALIVE is %d, want %d", timeout, got, want)
-		}
+		must.Equal(t, fmt.Sprint("SO_KEEPALIVE with a timeout of ", timeout), keepAliveAfter(t, tr, req), want)
 	}
+}
+
+func TestWaitForALongStreamTurnsOnKeepAlive(t *testing.T) {
+	tr := open(t)
+	req := to(receiver(t, afterRequest(sendAndStayOpen(chunked200+chunkOf(2*readerBytes)+lastChunk))), "POST", "/", "{}")
+	req.Timeout, req.StreamTimeout = longTimeout, time.Hour
+	do(tr, req)
+	must.Equal(t, "SO_KEEPALIVE", keepAliveAfter(t, tr, req), 1)
+}
+
+// keepAliveAfter returns SO_KEEPALIVE of the connection that was kept after req, and closes it.
+func keepAliveAfter(t *testing.T, tr *Transport, req *Request) (option int) {
+	c := tr.pool.get(destination{host: req.Host, port: req.Port})
+	if c == nil {
+		t.Fatal("the connection was not kept")
+	}
+	defer tr.pool.drop(c, reasonFailed)
+	c.socket.Control(func(fd uintptr) { option, _ = unix.GetsockoptInt(int(fd), unix.SOL_SOCKET, unix.SO_KEEPALIVE) })
+	return option
 }

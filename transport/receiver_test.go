@@ -182,14 +182,16 @@ func timeOut(t *testing.T, tr *Transport, req *Request, want *fault) *Result {
 		case <-time.After(req.Timeout + patience):
 			t.Fatalf("the attempt still waits long after its timeout of %v", req.Timeout)
 		}
-		if res.Latency < req.Timeout {
+		if res.Latency+res.BodyDuration < req.Timeout {
 			t.Errorf("gave up after %v of %v: %s", res.Latency, req.Timeout, res.Error())
 		}
 		if res.Latency >= defaultTimeout && req.Timeout < time.Second {
 			t.Errorf("the default timeout has fired instead of %v: %s after %v", req.Timeout, res.Error(), res.Latency)
 		}
 		tooEarly := slices.ContainsFunc(earlier, func(f *fault) bool { return f.detail == res.Detail })
-		if !tooEarly || req.Timeout > patience/2 {
+		// The timer of HTTP/2 may fire between the head and its extension for the stream.
+		metTheHead := req.StreamTimeout > 0 && res.StreamBroken && res.Code != CodeTimeout && res.BodyDuration < slowStream
+		if !tooEarly && !metTheHead || req.Timeout > patience/2 {
 			return res
 		}
 	}

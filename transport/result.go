@@ -66,8 +66,14 @@ type Result struct {
 	Local   bool   // the failure has a local cause, such as running out of sockets
 	Detail  string // human-readable; contains no peer data except names from a refused certificate and a proxy's reason
 
-	// TimedOut is true if Request.Timeout has ended the attempt. Other limits give CodeTimeout too.
+	Failure Failure // only if Outcome is Failed
+
+	// TimedOut is true if Request.Timeout or StreamTimeout has ended the attempt. Other limits give
+	// CodeTimeout too.
 	TimedOut bool
+
+	// StreamBroken is true if the receiver has begun a 2xx, whose stream has not ended properly.
+	StreamBroken bool
 
 	// Connected is true if a connection was established. Otherwise a failure concerns the host
 	// rather than the URL.

@@ -200,6 +200,9 @@ func mustEndWith(t *testing.T, res *Result, want *fault) {
 	if res.Outcome != Failed || res.Code != want.code || res.Detail != want.detail || res.TimedOut != (want == faultTimeoutStream) {
 		t.Errorf("%v with %q, timed out: %t; want %v", res.Outcome, res.Error(), res.TimedOut, want)
 	}
+	if res.Failure != MayHaveWorked || !res.StreamBroken {
+		t.Errorf("the failure is of kind %d, with a broken stream: %t", res.Failure, res.StreamBroken)
+	}
 	if res.Status != 0 || res.Response != nil || res.Body != nil || res.BodyDuration != 0 || !res.Connected {
 		t.Errorf("the failure has a part of its response: %+v", res)
 	}
@@ -290,6 +293,60 @@ func TestStreamThatOutlastsTheTimeoutFails(t *testing.T) {
 			})
 		}
 	}
+}
+
+// startSlowStream returns a job whose receiver begins a 2xx, and ends it when end is closed.
+func startSlowStream(t *testing.T, protocol string, end <-chan struct{}) (*Transport, *Request) {
+	ca := newAuthority(t)
+	addr, _ := serveHTTP2(t, ca, func(w http.ResponseWriter, r *http.Request) {
+		io.Copy(io.Discard, r.Body)
+		w.(http.Flusher).Flush()
+		select {
+		case <-end:
+		case <-r.Context().Done():
+		}
+	}, protocol)
+	return open(t, trust(ca)), overTLS(to(addr, "POST", "/", "{}"))
+}
+
+// The receiver ends its stream when StreamTimer fires, a second after the head and so after the timeout.
+func TestStreamTimeoutLetsAStreamOutlastTheTimeout(t *testing.T) {
+	for _, protocol := range []string{"http/1.1", "h2"} {
+		for kind, change := range kindsOfJob {
+			t.Run(protocol+", "+kind, func(t *testing.T) {
+				t.Parallel()
+				end := make(chan struct{})
+				tr, req := startSlowStream(t, protocol, end)
+				change(req)
+				req.StreamTimeout, req.StreamTimer = patience, time.AfterFunc(time.Hour, func() { close(end) })
+				res := timeOut(t, tr, req, faultTimeoutStream)
+				mustEndWith(t, res, nil)
+				must.Equal(t, "the stream has outlasted the timeout", res.Latency+res.BodyDuration > req.Timeout, true)
+
+				req.Timeout = patience
+				if res := do(tr, req); res.Outcome != Delivered || !res.Timing.Reused {
+					t.Errorf("the next request: %+v", res)
+				}
+			})
+		}
+	}
+}
+
+func TestStreamTimeoutEndsOnlyAStream(t *testing.T) {
+	ca := newAuthority(t)
+	for name, end := range endlessStreams {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			tr, req := end.start(t, ca, false, new(atomic.Int32))
+			req.StreamTimeout = 300 * time.Millisecond
+			res := timeOut(t, tr, req, faultTimeoutStream)
+			mustEndWith(t, res, faultTimeoutStream)
+			must.Equal(t, "it has had its StreamTimeout", res.Latency >= req.StreamTimeout, true)
+		})
+	}
+	req := to(receiver(t, discard), "POST", "/", "{}")
+	req.StreamTimeout = time.Hour
+	must.Equal(t, "without a response", timeOut(t, open(t), req, faultTimeoutRead).Detail, faultTimeoutRead.detail)
 }
 
 // The close of an interrupt must not pass for the end of a body that only a close delimits.

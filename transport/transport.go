@@ -115,11 +115,19 @@ func (t *Transport) Do(req *Request, res *Result) {
 	*res = Result{Started: time.Now()}
 	f := t.attempt(req, res)
 	t.wayOut.note(req.Host, f, res)
-	if f == nil {
-		return
+	if f != nil {
+		t.noteFault(f, req, res)
 	}
+	if res.Outcome == Failed {
+		res.Failure = failureOf(res, f)
+	}
+}
+
+// noteFault completes the result of an attempt that has no usable response.
+func (t *Transport) noteFault(f *fault, req *Request, res *Result) {
 	if res.Outcome == Delivered { // a 2xx in the record of a cut-off stream would pass for a success
 		res.forgetResponse()
+		res.StreamBroken = true
 	}
 	res.Latency = time.Since(res.Started)
 	if cause := t.outageBehind(f, req, res); cause != nil {
@@ -263,7 +271,9 @@ func (t *Transport) sendOn(c *conn, req *Request, res *Result) (f *fault, resend
 	if !req.Interrupt.attach(c) {
 		return faultInterrupted, false
 	}
-	c.keepAliveFor(req)
+	if req.Timeout > longTimeout {
+		c.keepAlive()
+	}
 	began := res.Started.Add(res.Timing.DNS)
 	if res.Timing.Reused && seesAcks {
 		c.watch.start(c.socket, began)

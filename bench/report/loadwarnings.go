@@ -18,13 +18,13 @@ const (
 func (r *Report) loadWarnings() (out []string) {
 	cells := r.cells()
 	for _, c := range distinct(r.Rounds, func(round Round) cell { return cell{round.System, round.Load} }) {
-		part := Report{Rounds: cells[c]}
+		part := Report{Rounds: cells[c], Ceiling: r.Ceiling}
 		var texts []string
 		for _, round := range part.Rounds {
 			texts = append(texts, round.pauseWarning())
 		}
 		if !slices.ContainsFunc(part.Rounds, func(round Round) bool { return round.Overload }) {
-			texts = append(texts, part.rateWarning(), part.refusalWarning())
+			texts = append(texts, part.rateWarning(c.Load), part.refusalWarning())
 		}
 		if part.mean(LimitedShare) > 50 {
 			texts = append(texts, "the limit on attempts to one destination has capped the rate: spread the load with a higher --hosts")
@@ -54,14 +54,17 @@ func (round Round) pauseWarning() string {
 }
 
 // rateWarning describes an open loop that has missed its rate, or returns "".
-func (r *Report) rateWarning() string {
+func (r *Report) rateWarning(l Load) string {
 	asked, reached := r.mean(AskedRate), r.mean(AcceptedRate)
 	sends := r.mean(Accepted) + r.mean(Refused) + r.mean(Failed)
 	if reached >= reachedShare*asked || (1-reached/asked)*sends <= minShortfall {
 		return ""
 	}
 	text := fmt.Sprintf("only %s of the %s sends a second that were asked for were accepted", number(reached), number(asked))
-	if busy := r.mean(BusyShare); busy > 50 {
+	switch busy := r.mean(BusyShare); {
+	case r.mean(GeneratorLateMax) > lateMS || r.ceilingShare(l, asked) > 1:
+		text += "; the generator is the limit: give it a CPU or a machine of its own"
+	case busy > 50:
 		text += fmt.Sprintf("; %.0f %% waited for a free connection, which counts as latency: raise --connections, unless the server is saturated", busy)
 	}
 	return text

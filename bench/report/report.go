@@ -264,7 +264,7 @@ var Metrics = []Metric{
 	{PeakRSS, "peak RSS", "B", Lower, false},
 	{HeapBytes, "Go heap", "B", Lower, false},
 	{DataBytes, "data on disk", "B", Lower, false},
-	{StoredBytes, "stored per message", "B", Lower, true},
+	{StoredBytes, "stored per delivery", "B", Lower, true},
 	{StartTime, "ready after", "ms", Lower, true},
 	{DrainTime, "drain", "ms", Lower, false},
 	{Accepted, "accepted", "", Neither, false},

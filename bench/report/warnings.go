@@ -104,16 +104,9 @@ func (round Round) ExplainsMissing() bool {
 
 // ceilingWarnings warns of each system, except Direct, that came near the generator's limit.
 func (r *Report) ceilingWarnings() []string {
-	if r.Ceiling == nil || r.Ceiling.RequestsPerSecond <= 0 {
-		return nil
-	}
 	nearest := map[string]float64{}
 	for _, g := range r.Groups() {
-		rate := g.Values[AcceptedRate].Median
-		if g.Load.Axis == "batch" && g.Load.Value > 1 {
-			rate /= g.Load.Value // the ceiling counts requests
-		}
-		nearest[g.System] = max(nearest[g.System], rate/r.Ceiling.RequestsPerSecond)
+		nearest[g.System] = max(nearest[g.System], r.ceilingShare(g.Load, g.Values[AcceptedRate].Median))
 	}
 	var out []string
 	for _, system := range r.systems() {
@@ -122,6 +115,17 @@ func (r *Report) ceilingWarnings() []string {
 		}
 	}
 	return out
+}
+
+// ceilingShare returns a rate of sends as a share of the generator's maximum, or 0 if that is unknown.
+func (r *Report) ceilingShare(l Load, rate float64) float64 {
+	if r.Ceiling == nil || r.Ceiling.RequestsPerSecond <= 0 {
+		return 0
+	}
+	if l.Axis == "batch" && l.Value > 1 {
+		rate /= l.Value // the ceiling counts requests
+	}
+	return rate / r.Ceiling.RequestsPerSecond
 }
 
 // remarks describes the rounds that had losses, refusals, failures or unexpected arrivals.

@@ -59,6 +59,20 @@ func TestWarnings(t *testing.T) {
 	check("nothing was measured", func(r *Report) { r.Rounds = nil })
 }
 
+func TestGeneratorThatIsTheLimitGetsNoAdviceToRaiseConnections(t *testing.T) {
+	for name, tc := range map[string]struct {
+		lateMS, ceiling float64
+		isLimit         bool
+	}{"starved": {900, 50_000, true}, "above its maximum": {3, 4000, true}, "healthy": {3, 50_000, false}} {
+		values := map[string]float64{AskedRate: 5000, AcceptedRate: 2000, Accepted: 10_000, BusyShare: 95, GeneratorLateMax: tc.lateMS}
+		r := Report{Ceiling: &Ceiling{RequestsPerSecond: tc.ceiling}, Rounds: []Round{{System: Engine, Number: 1, Values: values}}}
+		text := strings.Join(r.Warnings(), "\n")
+		if strings.Contains(text, "the generator is the limit") != tc.isLimit || strings.Contains(text, "--connections") == tc.isLimit {
+			t.Errorf("%s: %s", name, text)
+		}
+	}
+}
+
 // The ceiling counts requests, so a batch counts once. Direct is exempt from the warning.
 func TestCeilingWarnings(t *testing.T) {
 	near := func(system string, load Load, rate float64) int {

@@ -85,37 +85,8 @@ func (m *Messages) Execute(ctx context.Context, s *bench.Session) error {
 	if err := s.Interleave(ctx, plans...); err != nil {
 		return err
 	}
-	for _, p := range plans {
-		var sizes []float64
-		for _, r := range s.Rounds(p.System, p.Load) {
-			if bytes, isMeasured := r.Values[report.StoredBytes]; isMeasured {
-				sizes = append(sizes, bytes)
-			}
-		}
-		if len(sizes) > 0 {
-			s.AddFinding(p.System+": stored for each message", bench.Median(sizes), "B", report.Lower)
-		}
-	}
+	addStoreFindings(s, plans)
 	return nil
-}
-
-// runAndMeasureStore returns a Plan.Run that adds the stored bytes of a message to an ordinary round.
-// It measures a backup, because the size of a running server's files depends on its compactions.
-func runAndMeasureStore(s *bench.Session) func(context.Context, *bench.Measurement, int) (report.Round, error) {
-	return func(ctx context.Context, b *bench.Measurement, number int) (report.Round, error) {
-		if err := b.RunLoad(ctx, s.Progress.Watch(b.Plan, number)); err != nil {
-			return report.Round{}, err
-		}
-		r, err := b.Finish(ctx, number)
-		if err != nil || b.Generated.Accepted == 0 {
-			return r, err
-		}
-		bytes, err := b.Testbed.System.BackupBytes(ctx)
-		if err == nil {
-			r.Values[report.StoredBytes] = float64(bytes) / float64(b.Generated.Accepted)
-		}
-		return r, err
-	}
 }
 
 // inboxVariant labels the rounds with inboxes.

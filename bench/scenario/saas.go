@@ -147,6 +147,7 @@ func (a *SaaS) Execute(ctx context.Context, s *bench.Session) error {
 		return err
 	}
 	a.addFindings(s, at)
+	addStoreFindings(s, plans)
 	return nil
 }
 

@@ -52,6 +52,7 @@ func (r *saasRound) run(ctx context.Context) (round report.Round, err error) {
 	if err != nil {
 		return round, err
 	}
+	prepared := measureStore(ctx, r.session, r.measurement, r.total.Accepted)
 	highest, err := r.runTrials(ctx, firstRate)
 	g := &r.measurement.Generated
 	g.Accepted, g.AcceptedMarks, g.PayloadBytes = r.total.Accepted, r.total.AcceptedMarks, r.total.PayloadBytes
@@ -60,9 +61,12 @@ func (r *saasRound) run(ctx context.Context) (round report.Round, err error) {
 		round, err = r.finish(ctx, highest)
 	}
 	if err != nil {
-		round = r.salvage(ctx)
+		return r.salvage(ctx), err
 	}
-	return round, err
+	if prepared.bytes > 0 {
+		addStoredBytes(&round, prepared, measureStore(ctx, r.session, r.measurement, r.total.Accepted))
+	}
+	return round, nil
 }
 
 // salvage returns the trial that an error has ended, and reports how far the search had come.

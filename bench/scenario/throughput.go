@@ -36,11 +36,17 @@ func (t *Throughput) Execute(ctx context.Context, s *bench.Session) error {
 	if err := s.MeasureCeiling(ctx, t.plan(&t.Options, "", report.Load{}, t.Connections[0]).Generator); err != nil {
 		return err
 	}
-	for _, connections := range t.Connections {
+	for i, connections := range t.Connections {
 		plans := t.plans(&t.Options, report.Load{Axis: "connections", Value: float64(connections)}, connections)
+		if i == 0 { // the connections change nothing that is stored
+			for k := range plans {
+				plans[k].Run = runAndMeasureStore(s)
+			}
+		}
 		if err := s.Interleave(ctx, plans...); err != nil {
 			return err
 		}
+		addStoreFindings(s, plans)
 	}
 	return nil
 }

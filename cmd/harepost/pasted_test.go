@@ -14,7 +14,7 @@ func TestServeReadsPastedValues(t *testing.T) {
 	t.Setenv("HAREPOST_MAX_HEADERS", "7\r")
 	config := cmdtest.TempFile(t, "data-dir = x\nmax-data-bytes = 1.5GB\nevents-lag = PT2M\n")
 	c := parsedServe(t, "serve", "--config", config, "--max-request-bytes", "2Mi", "--events-url", "https://x.example/a\u200b", "--admin-token", `"a"`)
-	if c.MaxBatchBytes != 32<<20 || c.MaxHeaders != 7 || c.MaxDataBytes != 1.5e9 || c.EventsLag != 2*time.Minute || c.MaxRequestBytes != 2<<20 ||
+	if c.MaxBatchBytes != 32<<20 || c.MaxHeaders != 7 || c.MaxDataBytes.String() != "1500000000" || c.EventsLag != 2*time.Minute || c.MaxRequestBytes != 2<<20 ||
 		c.EventsURL != "https://x.example/a" || c.AdminToken != `"a"` {
 		t.Errorf("%+v", c)
 	}

@@ -10,11 +10,13 @@ import (
 func TestNewScheduleTakesTheAccountsOwnTimeout(t *testing.T) {
 	s := openShop(t)
 	create := "schedules create @yearly " + s.targetURL + " --paused"
+	s.run(create, exit.OK, "attempts    5, and up to 25 while")
 	s.run("policy set --max-attempts 15", exit.OK)
-	s.run(create, exit.OK, "timeout     15m0s")
+	s.run(create, exit.OK, "timeout     15m0s", "attempts    exactly 15")
 	s.run("policy set --attempt-timeout 25s", exit.OK)
 	s.run(create, exit.OK, "timeout     25s")
 	s.run(create+" --attempt-timeout 1m", exit.OK, "timeout     1m0s")
+	s.run("policy set --attempt-timeout 5m", exit.OK, "new schedules get this timeout too")
 }
 
 func TestScheduleCommandsManageASchedule(t *testing.T) {
@@ -23,7 +25,7 @@ func TestScheduleCommandsManageASchedule(t *testing.T) {
 	s.run("schedules create "+rarely+" "+s.targetURL+" --id nightly --timezone Asia/Tokyo --skip-if-pending -X PUT -H X-Job:report -d {} --max-attempts 1",
 		exit.OK, "nightly  active", "PUT "+s.targetURL, "in Asia/Tokyo", "except while", "-02-29 00:00 +09:00",
 		"at 00:00, on the 29th of the month, but only on Sunday, in February, Asia/Tokyo", "warning: a day must match both",
-		"timeout     15m0s", "harepost schedules set nightly --attempt-timeout")
+		"timeout     15m0s", "attempts    exactly 1", "harepost schedules set nightly --attempt-timeout")
 	s.run("schedules set nightly --attempt-timeout 25s", exit.OK, "timeout     25s")
 	if list := s.run("schedules list", exit.OK, "only on Sunday", "warning: nightly: a day must match both"); strings.Count(list, "-02-2") != 3 {
 		t.Errorf("the list lacks the next three runs:\n%s", list)

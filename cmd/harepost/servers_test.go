@@ -273,7 +273,7 @@ func TestStatusOfSeveralServersHasTheWorstOfEach(t *testing.T) {
 	w.run("status --servers "+down+","+w.url, exit.Temporary, "error: no response from "+down, "see --servers", "server         "+w.url)
 	w.run("status --servers "+first+","+w.url+"=@"+cmdtest.TempFile(t, "another-token-of-a-test"), exit.NotAllowed)
 	w.run("status --servers "+w.url+"=@"+cmdtest.TempFile(t, w.second.APIKey), exit.OK, "API key")
-	since := regexp.MustCompile(`"since": ".*"`) // a pause begins when the leader first sees it
+	since := regexp.MustCompile(`"(since|data_bytes|free_bytes)": .*`) // a pause begins when the leader first sees it
 	must.Equal(t, "with --url", since.ReplaceAllString(w.run("status --json --url "+first, exit.OK), ""), since.ReplaceAllString(alone, ""))
 
 	var all struct {

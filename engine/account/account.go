@@ -86,8 +86,7 @@ type Account struct {
 	Trusted bool
 
 	// DefaultPolicy is the policy that the API gives the account's sends, or nil for the server's. Its
-	// MaxAttempts may be 0, which leaves the number to [delivery.DefaultAttemptsOf]. It
-	// is shared and must not be modified.
+	// unnamed fields have the server's values. It is shared and must not be modified.
 	DefaultPolicy *delivery.Policy
 
 	// Secrets are the signing secrets, newest first. The API shows the first. The slice is shared

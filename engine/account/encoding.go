@@ -16,17 +16,13 @@ const (
 	accountVersion        = 2
 	trustedAccountVersion = 3 // otherwise as version 2
 	policyAccountVersion  = 4 // version 2, Trusted and the default policy; needs protocol.Release0_3
+	namedAccountVersion   = 5 // version 4 with only the named fields of the policy; needs protocol.Release0_12
 	keyVersion            = 2
 	optionsKeyVersion     = 3 // version 2 and the options
 	domainVersion         = 1
 )
 
-// The decoder's limits. A delivery's record has the same for its policy.
-const (
-	maxKeptSecrets    = 64
-	maxPolicyAttempts = 1 << 20
-	maxPolicyMillis   = 1 << 40
-)
+const maxKeptSecrets = 64 // the decoder's limit
 
 // Append appends the encoding of a.
 func (a *Account) Append(dst []byte) []byte { return codec.Append(dst, a, accountFields) }
@@ -36,12 +32,15 @@ func (a *Account) Read(r *wire.Reader) { *a = codec.Read(r, accountFields) }
 
 func accountFields(c *codec.Coder, a *Account) {
 	version := byte(accountVersion)
-	if a.DefaultPolicy != nil {
+	switch {
+	case a.NeedsNamedForm():
+		version = namedAccountVersion
+	case a.DefaultPolicy != nil:
 		version = policyAccountVersion
-	} else if a.Trusted {
+	case a.Trusted:
 		version = trustedAccountVersion
 	}
-	version = c.Versions(version, policyAccountVersion)
+	version = c.Versions(version, namedAccountVersion)
 	codec.ID(c, &a.ID)
 	c.Millis(&a.CreatedAt)
 	c.String(&a.Name)
@@ -61,26 +60,17 @@ func accountFields(c *codec.Coder, a *Account) {
 	if c.Decoding() {
 		a.Trusted = version == trustedAccountVersion
 	}
-	if version == policyAccountVersion {
-		if c.Decoding() {
-			a.DefaultPolicy = new(delivery.Policy)
-		}
-		c.Bool(&a.Trusted)
-		policyFields(c, a.DefaultPolicy)
+	if version < policyAccountVersion {
+		return
 	}
-}
-
-func policyFields(c *codec.Coder, p *delivery.Policy) {
-	c.Count(&p.MaxAttempts, maxPolicyAttempts)
-	codec.Byte(c, &p.Backoff)
-	codec.Byte(c, &p.Jitter)
-	c.Check(p.Backoff <= delivery.Fixed && p.Jitter <= delivery.NoJitter)
-	c.Bool(&p.RespectRetryAfter)
-	c.Duration(&p.BaseDelay, time.Millisecond, maxPolicyMillis)
-	c.Duration(&p.MaxDelay, time.Millisecond, maxPolicyMillis)
-	c.Duration(&p.Timeout, time.Millisecond, maxPolicyMillis)
-	for i := range p.RetryOn {
-		c.Uvarint(&p.RetryOn[i])
+	if c.Decoding() {
+		a.DefaultPolicy = new(delivery.ServerPolicy())
+	}
+	c.Bool(&a.Trusted)
+	if version == namedAccountVersion {
+		namedPolicyFields(c, a.DefaultPolicy)
+	} else {
+		wholePolicyFields(c, a.DefaultPolicy)
 	}
 }
 

@@ -87,7 +87,7 @@ func (d directory) put(_ context.Context, name string, size int64, write func(io
 	if err != nil {
 		return localdir.ExplainDenied(err)
 	}
-	if err = write(f); err == nil {
+	if err = write(localdir.WriteSteadily(f)); err == nil {
 		err = f.Sync()
 	}
 	if err = errors.Join(err, f.Close()); err == nil {

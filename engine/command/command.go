@@ -82,8 +82,9 @@ func finish(r *wire.Reader) error {
 
 // An Accept creates a delivery from a send. Payload:
 //
-//	flags        byte: 1 stored, 2 idempotent, 4 ordered, 8 body apart
+//	flags        byte: 1 stored, 2 idempotent, 4 ordered, 8 body apart, 16 replaces
 //	idempotency  16 bytes, if idempotent: hash of key, target, method and body
+//	replaces     16 bytes, with that flag: the id of an earlier send with that hash
 //	order        16 bytes, if ordered: hash of the ordering key; zero for a named queue
 //	destination  8 bytes: the lane within the account
 //	record       string, see package delivery
@@ -98,7 +99,8 @@ type Accept struct {
 	Stored      bool
 	Idempotent  bool
 	Hash        [16]byte
-	Ordered     bool // only if Stored
+	Replaces    *delivery.ID // an earlier send with that hash, which needs an entry of its own; protocol.Release0_12
+	Ordered     bool         // only if Stored
 	OrderHash   delivery.OrderHash
 	Apart       bool
 	Destination uint64
@@ -111,6 +113,7 @@ const (
 	acceptIdempotent
 	acceptOrdered
 	acceptApart
+	acceptReplaces
 )
 
 // AppendAccept appends the command for record and body.
@@ -129,9 +132,15 @@ func AppendAccept(dst []byte, a *Accept) []byte {
 	if a.Apart {
 		flags |= acceptApart
 	}
+	if a.Replaces != nil {
+		flags |= acceptReplaces
+	}
 	dst = append(dst, flags)
 	if a.Idempotent {
 		dst = append(dst, a.Hash[:]...)
+	}
+	if a.Replaces != nil {
+		dst = append(dst, a.Replaces[:]...)
 	}
 	if a.Ordered {
 		dst = append(dst, a.OrderHash[:]...)
@@ -145,13 +154,17 @@ func AppendAccept(dst []byte, a *Accept) []byte {
 func ReadAccept(r *wire.Reader) (Accept, error) {
 	var a Accept
 	flags := r.Byte()
-	if flags > acceptStored|acceptIdempotent|acceptOrdered|acceptApart || flags&acceptOrdered != 0 && flags&acceptStored == 0 {
+	if flags > acceptStored|acceptIdempotent|acceptOrdered|acceptApart|acceptReplaces || flags&acceptOrdered != 0 && flags&acceptStored == 0 {
 		r.Fail()
 	}
 	a.Stored = flags&acceptStored != 0
 	a.Idempotent = flags&acceptIdempotent != 0
 	if a.Idempotent {
 		copy(a.Hash[:], r.Fixed(len(a.Hash)))
+	}
+	if flags&acceptReplaces != 0 {
+		a.Replaces = new(delivery.ID)
+		copy(a.Replaces[:], r.Fixed(len(a.Replaces)))
 	}
 	if a.Ordered = flags&acceptOrdered != 0; a.Ordered {
 		copy(a.OrderHash[:], r.Fixed(len(a.OrderHash)))

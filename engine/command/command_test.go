@@ -120,6 +120,12 @@ func reencode(b []byte) ([]byte, error) {
 	case KindAmend:
 		c, err := ReadAmend(&r)
 		return AppendAmend(nil, &c), err
+	case KindEnded:
+		c, err := ReadEnded(&r)
+		return AppendEnded(nil, &c), err
+	case KindKeyIndex:
+		c, err := ReadKeyIndex(&r)
+		return AppendKeyIndex(nil, &c), err
 	case KindReleaseOrder:
 		c, err := ReadReleaseOrder(&r)
 		return AppendReleaseOrder(nil, &c), err
@@ -214,6 +220,10 @@ func samples() map[Kind][]byte {
 		KindAmend: AppendAmend(nil, &Amend{
 			Account: 5, At: 6, Job: 7, After: rec.ID, Last: true, Skipped: 2, Replay: true,
 			Amendments: []Amendment{{ID: rec.ID, From: 9, Due: 7}, {ID: rec.ID, Edited: 3, Record: []byte("record")}},
+		}),
+		KindEnded: AppendEnded(nil, &Ended{Fence: 4, Account: 5, DeadUntil: 6}),
+		KindKeyIndex: AppendKeyIndex(nil, &KeyIndex{
+			Account: 5, Own: []OwnKey{{[16]byte{1}, delivery.ID{2}}}, Gone: []OwnKey{{[16]byte{3}, delivery.ID{4}}}, Drop: KeyPeriod{6, 7}, SplitAt: 8,
 		}),
 		KindReleaseOrder: AppendReleaseOrder(nil, &ReleaseOrder{Account: 5, Number: 6, Hash: delivery.OrderHash{7}, At: -8}),
 	}

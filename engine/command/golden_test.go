@@ -24,6 +24,10 @@ func otherLayouts() map[string][]byte {
 	withPolicy := trusted
 	withPolicy.DefaultPolicy = new(sampleRecord().Policy)
 	withPolicy.DefaultPolicy.RetryOn.Add(409)
+	withPolicy.DefaultPolicy.Unnamed = delivery.FieldBaseDelay | delivery.FieldMaxDelay | delivery.FieldRetryAfter | delivery.CopiedTimeout
+	withNamedFields := trusted
+	withNamedFields.DefaultPolicy = new(delivery.ServerPolicy())
+	withNamedFields.DefaultPolicy.MarkNamed(delivery.FieldMaxDelay)
 	putJob := func(j job.Job) []byte {
 		j.ID, j.Account, j.Status, j.RatePerSecond, j.Matched, j.Done, j.Skipped = 8, 5, job.Running, 1, 2, 3, 4
 		j.After, j.CreatedAt, j.UpdatedAt = delivery.ID{9}, when, when.Add(time.Second)
@@ -40,6 +44,7 @@ func otherLayouts() map[string][]byte {
 	customer.EventType, customer.Queue, customer.ScheduleID, customer.CallbackOf = "j", "k", "l", "m"
 	return map[string][]byte{
 		"account-trusted": AppendPutAccount(nil, &trusted),
+		"account-named":   AppendPutAccount(nil, &withNamedFields),
 		"account-policy":  AppendPutAccount(nil, &withPolicy),
 		"key-options": AppendCreateKey(nil, &account.Key{
 			Account: 5, ID: 6, CreatedAt: when, KeyOptions: account.KeyOptions{Name: "n", Scope: account.ScopeRead, NoPayloads: true, ExpiresAt: when},
@@ -62,6 +67,8 @@ func otherLayouts() map[string][]byte {
 		"amend-keep":   AppendAmend(nil, &Amend{Account: 5, At: 7, Amendments: []Amendment{{ID: delivery.ID{6}, Due: 7}}, KeepRetries: true}),
 		"erase-no-job": AppendErase(nil, &Erase{Account: 5, At: 8, Messages: []delivery.ID{{6}}}),
 		"control-ids":  AppendControl(nil, &Control{Kind: job.Purge, Account: 5, At: 7, IDs: []delivery.ID{{6}, {7}}}),
+		"index-begin":  AppendKeyIndex(nil, &KeyIndex{Begin: true, From: delivery.ID{6}}),
+		"accept-again": AppendAccept(nil, &Accept{Idempotent: true, Hash: [16]byte{5}, Replaces: &delivery.ID{6}, Record: []byte("r")}),
 		"trim-keep":    AppendTrim(nil, &Trim{First: 5, Last: 5, Accepted: 7, KeepDead: true}),
 		"queue-key":    AppendPutQueue(nil, &PutQueue{Account: 5, Name: "mail", At: 6, Change: queue.Change{KeyID: 7}}),
 	}

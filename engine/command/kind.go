@@ -24,6 +24,8 @@ const (
 
 	KindTrim       Kind = 18 // drop finished deliveries to free space
 	KindDropBodies Kind = 19 // drop the bodies of delivered and cancelled deliveries
+	KindKeyIndex   Kind = 69 // maintain the index of idempotency keys
+	KindEnded      Kind = 70 // close the period of an export
 
 	KindExpunge     Kind = 35 // erase a payload or a response
 	KindDropHistory Kind = 36 // drop old messages and attempts
@@ -82,6 +84,8 @@ var kinds = [256]batching{
 
 	KindTrim:       ownBatch,
 	KindDropBodies: ownBatch,
+	KindKeyIndex:   ownBatch,
+	KindEnded:      ownBatch,
 
 	KindExpunge:     ownBatch,
 	KindDropHistory: ownBatch,

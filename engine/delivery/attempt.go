@@ -25,7 +25,8 @@ type Timing struct {
 type Attempt struct {
 	Number        int // from 1
 	Outcome       Outcome
-	HTTPStatus    int // 0: no response
+	Failure       Failure // only of a send; it needs protocol.Release0_12
+	HTTPStatus    int     // 0: no response
 	Latency       time.Duration
 	Error         string // "code: text", empty on success
 	StartedAt     time.Time
@@ -85,7 +86,7 @@ func (a Attempt) IsFinalFailure() bool { return !a.Succeeded() && a.NextAttemptA
 func AppendAttempt(dst []byte, a *Attempt) []byte {
 	var buf [256]byte
 	b := binary.AppendUvarint(buf[:0], uint64(a.Number))
-	b = append(b, byte(a.Outcome))
+	b = append(b, byte(a.Failure)<<failureShift|byte(a.Outcome))
 	b = binary.AppendUvarint(b, uint64(a.HTTPStatus))
 	b = binary.AppendVarint(b, a.StartedAt.UnixMilli())
 	b = appendMicros(b, a.Latency)
@@ -138,6 +139,9 @@ func AppendAttempt(dst []byte, a *Attempt) []byte {
 	}
 	return wire.AppendBytes(dst, b)
 }
+
+// failureShift is the place of Failure in the byte that it shares with Outcome.
+const failureShift = 4
 
 // triedWarning fills the field of warnings if that is stored only because Tried follows it. Readers
 // of this field would take an empty one for an empty warning.
@@ -193,7 +197,8 @@ func ReadAttempt(r *wire.Reader) Attempt {
 	in := wire.NewReader(r.Bytes())
 	var a Attempt
 	a.Number = in.Int(1 << 20)
-	a.Outcome = Outcome(in.Byte())
+	result := in.Byte()
+	a.Outcome, a.Failure = Outcome(result&(1<<failureShift-1)), Failure(result>>failureShift)
 	a.HTTPStatus = in.Int(1 << 16)
 	a.StartedAt = time.UnixMilli(in.Varint()).UTC()
 	a.Latency = readMicros(&in)
@@ -244,7 +249,7 @@ func ReadAttempt(r *wire.Reader) Attempt {
 	if len(in.Rest()) > 0 {
 		a.HadCompanysVariables = in.Bool()
 	}
-	if in.Err() != nil || a.Number == 0 || a.Outcome < OutcomeDelivered || a.Outcome > OutcomeRejected {
+	if in.Err() != nil || a.Number == 0 || a.Outcome < OutcomeDelivered || a.Outcome > OutcomeRejected || a.Failure > MayHaveWorked {
 		r.Fail()
 	}
 	return a
@@ -256,7 +261,7 @@ func ReadLatency(attempt []byte) time.Duration {
 	r := wire.NewReader(attempt)
 	r.Uvarint() // length
 	r.Uvarint() // Number
-	r.Byte()    // Outcome
+	r.Byte()    // Outcome and Failure
 	r.Uvarint() // HTTPStatus
 	r.Varint()  // StartedAt
 	return readMicros(&r)

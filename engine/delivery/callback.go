@@ -54,6 +54,8 @@ const (
 	callbackRespectRetryAfter
 	callbackFixed
 	callbackNoJitter
+	callbackUnnamedAttempts // these two need protocol.Release0_12
+	callbackUnnamedTimeout
 	callbackFlagsEnd
 )
 
@@ -70,7 +72,7 @@ func appendCallback(dst []byte, c *Callback) []byte {
 	}
 	p := &c.Policy
 	dst = append(dst, callbackPresent|flagIf(c.EachAttempt, callbackEachAttempt)|flagIf(p.RespectRetryAfter, callbackRespectRetryAfter)|
-		flagIf(p.Backoff == Fixed, callbackFixed)|flagIf(p.Jitter == NoJitter, callbackNoJitter))
+		flagIf(p.Backoff == Fixed, callbackFixed)|flagIf(p.Jitter == NoJitter, callbackNoJitter)|p.unnamedFlags(callbackUnnamedAttempts, callbackUnnamedTimeout))
 	dst = appendTarget(wire.AppendString(dst, c.Method), &c.Target)
 	dst = appendClientErrors(appendPolicyNumbers(appendHeaders(dst, c.Headers), p), p.RetryOn)
 	return binary.AppendUvarint(wire.AppendString(dst, c.RetryDelay), uint64(c.Delay.Milliseconds()))
@@ -87,6 +89,7 @@ func readCallback(r *wire.Reader) *Callback {
 	c := &Callback{EachAttempt: flags&callbackEachAttempt != 0, Method: r.String()}
 	p := &c.Policy
 	p.RespectRetryAfter = flags&callbackRespectRetryAfter != 0
+	p.Unnamed = unnamedOf(flags, callbackUnnamedAttempts, callbackUnnamedTimeout)
 	if flags&callbackFixed != 0 {
 		p.Backoff = Fixed
 	}

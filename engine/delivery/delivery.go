@@ -34,6 +34,8 @@ type Delivery struct {
 	ReplayDue      time.Time // when the first attempt of its last replay was due; zero without a replay
 	ExpiresAt      time.Time // zero: never
 	MaxAttempts    int
+	NamesAttempts  bool          // MaxAttempts counts exactly; see Tally
+	AttemptsLeft   AttemptsLeft  // only of a pending send
 	Timeout        time.Duration // of an attempt
 	FlowKey        string        // empty: none
 	Lane           uint64        // within the account, see Record.Destination
@@ -84,6 +86,7 @@ func View(status Status, w *Row) (Delivery, error) {
 		UpdatedAt:      time.UnixMilli(w.UpdatedAt).UTC(),
 		NotBefore:      time.UnixMilli(rec.NotBefore).UTC(),
 		MaxAttempts:    rec.Policy.MaxAttempts,
+		NamesAttempts:  rec.Policy.Names(FieldAttempts),
 		Timeout:        rec.Policy.Timeout,
 		FlowKey:        rec.FlowKey,
 		Lane:           rec.Destination(),
@@ -111,6 +114,9 @@ func View(status Status, w *Row) (Delivery, error) {
 	}
 	if !status.Final() {
 		d.NextAttemptAt = time.UnixMilli(w.NextDue(&rec, attempts)).UTC()
+	}
+	if !status.Final() && !rec.OfMessage() {
+		d.AttemptsLeft = rec.attemptsLeft(w.Tally(attempts), d.NextAttemptAt)
 	}
 	return d, nil
 }

@@ -45,12 +45,12 @@ func (r *Record) OfMessage() bool { return !r.Message.ID.IsZero() }
 
 // HasParts reports whether an encoded record may have optional parts, without decoding it.
 func HasParts(record []byte) bool {
-	return len(record) > 0 && record[0]&^versionHasKey >= extendedVersion
+	return len(record) > 0 && record[0]&^versionFlags >= extendedVersion
 }
 
 // HasParams reports whether an encoded record has any of the tagged fields of Params.
 func HasParams(record []byte) bool {
-	return len(record) > 0 && record[0]&^versionHasKey >= paramsVersion
+	return len(record) > 0 && record[0]&^versionFlags >= paramsVersion
 }
 
 // ForEndpoint returns the id of the delivery that the message with this id creates for an endpoint.

@@ -45,8 +45,13 @@ func TestRecordVersionFollowsContent(t *testing.T) {
 			r.FailureCallback = &Callback{Method: "POST"}
 			r.Callback = &Callback{
 				Target: Target{"u", "http", "h", 80, "/"}, Method: "PUT", Headers: []Header{{"A", "b"}}, RetryDelay: "5", Delay: 6e6, EachAttempt: true,
-				Policy: Policy{1, Fixed, NoJitter, 2e6, 3e6, 4e6, true, clientErrors(409)},
+				Policy: Policy{1, Fixed, NoJitter, 2e6, 3e6, 4e6, true, clientErrors(409), 0},
 			}
+		}, 3},
+		"unnamed attempts": {func(r *Record) { r.Policy.Unnamed = FieldAttempts }, 1 | versionUnnamedAttempts},
+		"unnamed timeout":  {func(r *Record) { r.Policy.Unnamed = FieldTimeout }, 1 | versionUnnamedTimeout},
+		"unnamed in callbacks": {func(r *Record) {
+			r.Callback, r.FailureCallback = &Callback{Policy: Policy{Unnamed: FieldAttempts}}, &Callback{Policy: Policy{Unnamed: FieldTimeout}}
 		}, 3},
 		"retry_on has 429 alone": {func(r *Record) { r.Policy.RetryOn = clientErrors(429) }, 1},
 	} {
@@ -57,7 +62,7 @@ func TestRecordVersionFollowsContent(t *testing.T) {
 			if b[0] != c.version {
 				t.Errorf("version %d, want %d", b[0], c.version)
 			}
-			got := Record{Policy: Policy{RetryOn: clientErrors(404)}} // left over from the record before
+			got := Record{Policy: Policy{RetryOn: clientErrors(404), Unnamed: AdaptiveFields}} // left over from the record before
 			w := Row{Record: b}
 			if err := w.DecodeRecord(&got); err != nil || !reflect.DeepEqual(got, want) {
 				t.Errorf("%v\n got %+v\nwant %+v", err, got, want)

@@ -136,6 +136,9 @@ func (ap *applier) sweepAccount(b *writeBatch, e *Entry, a account.ID, limit int
 			return fmt.Errorf("sweep of %s: %w", a, err)
 		}
 	}
+	if err := ap.sweepKeyIndex(b, a); err != nil {
+		return fmt.Errorf("sweep of %s: %w", a, err)
+	}
 	e.Changed = a
 	ap.dir.forget(a)
 	ap.backlogs.forget(a)
@@ -149,6 +152,7 @@ func (ap *applier) sweepAccount(b *writeBatch, e *Entry, a account.ID, limit int
 var sweptSpaces = append([]byte{
 	keys.SpaceRow, keys.SpaceLateRow, keys.SpaceBody, keys.SpaceLateBody, keys.SpaceQueue,
 	keys.SpaceBacklog, keys.SpaceOrder, keys.SpaceTurn, keys.SpaceHeld, keys.SpaceNamedQueue, keys.SpaceRecord,
+	keys.SpaceOwnKey, keys.SpaceKeyPeriods, keys.SpaceLoss, keys.SpaceSlow,
 }, keys.HistorySpaces...)
 
 // dropFirst drops up to limit keys with a prefix by one range tombstone, and returns their number.

@@ -36,6 +36,8 @@ var applyFuncs = [256]applyFunc{
 	command.KindRetain:      decoded(command.ReadRetain, (*applier).applyRetain),
 	command.KindTrim:        decoded(command.ReadTrim, (*applier).applyTrim),
 	command.KindDropBodies:  decoded(command.ReadDropBodies, (*applier).applyDropBodies),
+	command.KindEnded:       decoded(command.ReadEnded, (*applier).applyEnded),
+	command.KindKeyIndex:    decoded(command.ReadKeyIndex, (*applier).applyKeyIndex),
 	command.KindDropHistory: decoded(command.ReadDropHistory, (*applier).applyDrop),
 	command.KindExpunge:     decoded(command.ReadExpunge, (*applier).applyExpunge),
 	command.KindErase:       decoded(command.ReadErase, (*applier).applyErase),

@@ -316,7 +316,7 @@ func (ap *applier) cancelStored(b *writeBatch, c *command.Control, f *Stored, ef
 // putCanceled writes the row of a delivery that was canceled. If its message has arrived before,
 // only the further attempts are canceled.
 func (ap *applier) putCanceled(b *writeBatch, c *command.Control, id delivery.ID, w *delivery.Row, body []byte, from origin) error {
-	w.UpdatedAt = c.At
+	w.UpdatedAt = ap.behindFence(c.At)
 	if err := ap.messages.noteCanceled(b, w, from); err != nil {
 		return err
 	}
@@ -325,8 +325,8 @@ func (ap *applier) putCanceled(b *writeBatch, c *command.Control, id delivery.ID
 	if w.CutShort = w.Arrived; w.CutShort {
 		status = delivery.Delivered
 	}
-	p := keys.PlaceOf(c.Account, status, id, c.At)
-	return ap.put(b, &p, delivery.AppendRow(nil, w), body)
+	p := keys.PlaceOf(c.Account, status, id, w.UpdatedAt)
+	return errors.Join(ap.markIfSlow(b, &p, w.UpdatedAt), ap.put(b, &p, delivery.AppendRow(nil, w), body))
 }
 
 // recordCanceled records an attempt that was in flight when its delivery was cancelled. The status

@@ -79,7 +79,8 @@
 // Lists of deliveries have no index of their own, because an index would add a write to every
 // delivery. A list across all accounts seeks once into each key range of rows and merges the ranges,
 // so its time grows with the number of accounts. A list for one application uses the history's index
-// of the application's messages to skip other rows; see appGuide.
+// of the application's messages to skip other rows; see appGuide. A list by an idempotency key uses the
+// entries that also recognize duplicates; see keyindex.go.
 //
 // # Ordering keys and named queues
 //
@@ -113,8 +114,8 @@
 // tombstone row. The deletion also writes the account's in-memory deliveries to Pebble, so that every
 // node has the same rows there. Later sends of the account are ignored. Sweep commands then remove
 // the rest: each sweep counts and drops a bounded number of pending deliveries. The last sweep drops
-// the remaining data, with one range tombstone per key space, and the tombstone row. The account's
-// idempotency keys are dropped later, when their time bucket expires.
+// the remaining data, with one range tombstone per key space, and the tombstone row. The hashes of the
+// account's messages are dropped later, when their time bucket expires.
 //
 // # SingleDelete
 //

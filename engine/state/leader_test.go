@@ -70,6 +70,8 @@ var leaderActions = []struct {
 	{1, (*leader).replaceAccount},
 
 	{4, (*leader).dropOldData},
+	{3, (*leader).keepKeyIndex},
+	{2, (*leader).closePeriod},
 	{3, (*leader).releaseOrders},
 	{3, (*leader).sweepAccounts},
 	{1, (*leader).skipHours},

@@ -7,6 +7,7 @@ import (
 
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/command"
+	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/internal/stored/protocol"
 	"github.com/harepost/harepost/engine/internal/stored/record"
 	"github.com/harepost/harepost/engine/lane"
@@ -147,4 +148,29 @@ func (l *leader) releaseOrders(account.ID) {
 func (l *leader) skipHours(account.ID) {
 	l.commitAllBut(0)
 	l.now += l.rng.Int64N(20 * time.Hour.Milliseconds())
+}
+
+func (l *leader) keepKeyIndex(a account.ID) {
+	if !l.has(protocol.Release0_12) {
+		return
+	}
+	periods, err := l.state.KeyPeriods(a)
+	must.NoError(l.t, err)
+	c := command.KeyIndex{Account: a, SplitAt: uint32(l.now / 1000)}
+	if _, hasBegun := l.state.KeysIndexedFrom(); !hasBegun {
+		c = command.KeyIndex{Begin: true, From: l.newID()}
+	} else if len(periods) > 0 && l.oneIn(2) {
+		c.Drop = periods[0]
+		c.Own, _, err = l.state.KeysThatOutlive(a, c.Drop, delivery.ID{})
+	} else {
+		c.Gone, _, err = l.state.GoneOwnKeys(a, command.OwnKey{}, 10)
+	}
+	must.NoError(l.t, err)
+	l.propose(command.AppendKeyIndex(nil, &c))
+}
+
+func (l *leader) closePeriod(a account.ID) {
+	if l.has(protocol.Release0_12) {
+		l.propose(command.AppendEnded(nil, &command.Ended{Fence: l.now, Account: a, DeadUntil: oneOf(l.rng, 0, l.now)}))
+	}
 }

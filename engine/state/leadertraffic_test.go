@@ -43,6 +43,12 @@ func (l *leader) addDelivery(rec delivery.Record) []byte {
 func (l *leader) send(a account.ID) {
 	rec := delivery.Record{NotBefore: l.now}
 	c := command.Accept{Idempotent: l.oneIn(3), Hash: l.newID()}
+	if c.Idempotent && l.oneIn(2) {
+		rec.IdempotencyKey = oneOf(l.rng, "a", "b", "c")
+		if earlier := l.records[a]; len(earlier) > 0 && l.has(protocol.Release0_12) && l.oneIn(4) {
+			c.Replaces = &earlier[l.rng.IntN(len(earlier))].ID
+		}
+	}
 	switch l.rng.IntN(6) {
 	case 0, 1:
 		rec.OrderingKey, rec.SkipFailed = "key", l.oneIn(3)

@@ -5,6 +5,7 @@ import (
 	"container/heap"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -40,6 +41,11 @@ type ListOptions struct {
 	OldestFirst bool // only for one account
 	AsStored    bool // without the effect of [State.ShowAsCanceled]
 
+	// Ended, unless it is zero, selects the deliveries that have ended in a period. It needs OldestFirst.
+	Ended Period
+
+	Into []delivery.Delivery // the page overwrites its array
+
 	// Keep, if not nil, is a further filter. It spares the copies of the deliveries that the caller would drop.
 	Keep func(delivery.Delivery) bool
 
@@ -47,6 +53,9 @@ type ListOptions struct {
 	// fields. The row of a send has its body, unless that was dropped.
 	MatchPayload func(d *delivery.Delivery, f *Stored) (_ bool, searchedBytes int, _ error)
 }
+
+// A Period includes Since, and excludes Until.
+type Period struct{ Since, Until time.Time }
 
 // ListWith is List with options.
 func (s *State) ListWith(o ListOptions, a account.ID, f *delivery.Filter, after delivery.ID, limit int) (delivery.Page, error) {
@@ -56,11 +65,17 @@ func (s *State) ListWith(o ListOptions, a account.ID, f *delivery.Filter, after 
 	case f.Payload != "" && o.MatchPayload == nil:
 		return delivery.Page{}, errors.New("state: this list cannot search payloads")
 	}
-	l := lister{filter: f, limit: limit, ascending: o.OldestFirst, keep: o.Keep, matchPayload: o.MatchPayload}
+	l := lister{filter: f, limit: limit, ascending: o.OldestFirst, keep: o.Keep, matchPayload: o.MatchPayload, ended: o.Ended}
 	if !o.AsStored {
 		l.deleted = s.deleted.load()
 	}
-	if err := l.list(s, a, after); err != nil {
+	l.page.Deliveries = o.Into[:0]
+	l.bounds(after)
+	fill := l.scan
+	if f.IdempotencyKey != "" {
+		fill = l.listByKey
+	}
+	if err := fill(s, a); err != nil {
 		return delivery.Page{}, fmt.Errorf("state: list: %w", err)
 	}
 	return l.page, nil
@@ -73,6 +88,9 @@ type lister struct {
 	limit     int
 	lower     delivery.ID // inclusive
 	upper     delivery.ID // exclusive
+
+	ended     Period
+	firstDone delivery.ID // the lowest id of a delivered or canceled row that has ended on time in that period
 
 	keep         func(delivery.Delivery) bool
 	matchPayload func(*delivery.Delivery, *Stored) (bool, int, error)
@@ -95,8 +113,16 @@ type lister struct {
 	currentRow Stored
 }
 
-func (l *lister) list(s *State, a account.ID, after delivery.ID) (err error) {
-	l.bounds(after)
+// scan fills the page from the deliveries within the bounds.
+func (l *lister) scan(s *State, a account.ID) (err error) {
+	if compareIDs(l.lower, l.upper) >= 0 {
+		return nil
+	}
+	if !l.ended.Since.IsZero() {
+		if l.firstDone, err = s.firstEndingSince(a, l.ended.Since.UnixMilli()); err != nil {
+			return err
+		}
+	}
 	if !l.ascending {
 		l.guide = s.guideFor(a, l.filter)
 	}
@@ -135,8 +161,8 @@ func (l *lister) bounds(after delivery.ID) {
 	if !after.IsZero() {
 		l.pass(after)
 	}
-	if !l.filter.Until.IsZero() {
-		if u := delivery.FirstID(l.filter.Until); compareIDs(u, l.upper) < 0 {
+	for _, until := range [...]time.Time{l.filter.Until, l.ended.Until} {
+		if u := delivery.FirstID(until); !until.IsZero() && compareIDs(u, l.upper) < 0 {
 			l.upper = u
 		}
 	}
@@ -162,6 +188,9 @@ func (l *lister) pass(id delivery.ID) {
 
 // reads reports whether the deliveries that are stored with a status can pass the filter.
 func (l *lister) reads(st delivery.Status) bool {
+	if !st.Final() && !l.ended.Until.IsZero() {
+		return false
+	}
 	return l.filter.Wants(st) || !st.Final() && len(l.deleted) > 0 && l.filter.Wants(delivery.Canceled)
 }
 
@@ -172,8 +201,12 @@ func (l *lister) contains(id delivery.ID) bool {
 // lowerOf returns the smallest id that can pass the filter in the range of p, or lastID. The key of
 // a finished delivery says roughly when it last changed.
 func (l *lister) lowerOf(p *keys.Place) delivery.ID {
-	switch accepted := delivery.FirstID(l.changedSince().Add(-keys.LateAfter)); {
-	case !l.reads(p.Status), p.Late && p.Day < l.firstDay():
+	accepted := delivery.FirstID(l.changedSince().Add(-keys.LateAfter))
+	if keys.ClassOf(p.Status) == keys.ClassDone && compareIDs(l.firstDone, accepted) > 0 {
+		accepted = l.firstDone
+	}
+	switch isAfterEnd := !l.ended.Until.IsZero() && p.Day > keys.DayOf(l.ended.Until.UnixMilli()); {
+	case !l.reads(p.Status), p.Late && (p.Day < l.firstDay() || isAfterEnd):
 		return lastID
 	case p.Status.Final() && !p.Late && compareIDs(accepted, l.lower) > 0:
 		return accepted
@@ -183,10 +216,7 @@ func (l *lister) lowerOf(p *keys.Place) delivery.ID {
 
 // changedSince returns the earliest last change that can pass the filter.
 func (l *lister) changedSince() time.Time {
-	if l.filter.FailedSince.After(l.filter.UpdatedSince) {
-		return l.filter.FailedSince
-	}
-	return l.filter.UpdatedSince
+	return slices.MaxFunc([]time.Time{l.filter.UpdatedSince, l.filter.FailedSince, l.ended.Since}, time.Time.Compare)
 }
 
 // firstDay returns the first day whose late rows can be in the list.
@@ -334,6 +364,9 @@ func (l *lister) examine(src *source) (isFull bool, err error) {
 		return false, err
 	}
 	l.bytes += size
+	if !l.ended.Until.IsZero() && !l.hasEndedInPeriod(src.place.ID, &found) {
+		return false, nil
+	}
 	d, err := l.deleted.view(found.Status, &found.Row)
 	if err != nil {
 		return false, err
@@ -355,6 +388,11 @@ func (l *lister) examine(src *source) (isFull bool, err error) {
 	}
 	l.page.Deliveries = append(l.page.Deliveries, d)
 	return false, nil
+}
+
+func (l *lister) hasEndedInPeriod(id delivery.ID, f *Stored) bool {
+	end := EndOf(id, f.Row.UpdatedAt)
+	return f.Status.Final() && end >= l.ended.Since.UnixMilli() && end < l.ended.Until.UnixMilli()
 }
 
 // search applies Filter.Payload.

@@ -77,7 +77,8 @@ func (w *listWorld) message(a account.ID, app byte, eventType string, status del
 // page returns a lister that has read one page.
 func (w *listWorld) page(a account.ID, f delivery.Filter, after delivery.ID, limit int) *lister {
 	l := &lister{filter: &f, limit: limit}
-	must.NoError(w.t, l.list(w.State, a, after))
+	l.bounds(after)
+	must.NoError(w.t, l.scan(w.State, a))
 	return l
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/internal/stored/protocol"
 	"github.com/harepost/harepost/engine/job"
 	"github.com/harepost/harepost/engine/state/internal/keys"
 )
@@ -380,5 +381,21 @@ func TestOrderOfDeletedAccountIsNotReleased(t *testing.T) {
 	o.apply(command.AppendSweepAccount(nil, 1, 1))
 	if o.state.dir.IsDeleted(1) || o.countKeys(keys.SpaceQueue) > 0 {
 		t.Error("the account is not swept")
+	}
+}
+
+// A log of an earlier release must give the state that this release had.
+func TestFailedReplayOfADeliveredSendBlocksItsKeyOnlyBeforeProtocol9(t *testing.T) {
+	for version, blocks := range map[int]bool{protocol.Release0_8: true, protocol.Release0_11: false} {
+		o := newOrderFixture(t)
+		o.apply(command.AppendUseProtocol(nil, version, protocol.StampOf(version).Release))
+		id := o.send("x", false)
+		o.apply(command.AppendAttempt(nil, &command.Attempt{Account: 1, ID: id, Number: 1, Status: delivery.Delivered, UpdatedAt: o.now},
+			&delivery.Attempt{Number: 1, Outcome: delivery.OutcomeDelivered, HTTPStatus: 200, StartedAt: epoch, CreatedAt: epoch}))
+		o.control(job.Replay, id)
+		o.end(id, 2, delivery.DeadLetter)
+		if next := o.send("x", false); slices.Contains(o.queued(), next) == blocks {
+			t.Errorf("under protocol %d, the next send is blocked: %t", version, !blocks)
+		}
 	}
 }

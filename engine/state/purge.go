@@ -142,10 +142,8 @@ func (w *purger) addToRun(i int, at keys.Place, it *pebble.Iterator) error {
 	if err != nil {
 		return err
 	}
-	if row.OrderNumber != 0 {
-		if err := w.release(&row); err != nil {
-			return err
-		}
+	if err := w.release(&row); err != nil {
+		return err
 	}
 	w.purged++
 	w.rows[i] = append(w.rows[i], at.AppendRow(nil))
@@ -155,10 +153,14 @@ func (w *purger) addToRun(i int, at keys.Place, it *pebble.Iterator) error {
 	return nil
 }
 
-// release advances the order that a purged dead letter blocks.
+// release advances the order that a purged dead letter blocks, and erases its idempotency key.
 func (w *purger) release(row *delivery.Row) error {
 	var rec delivery.Record
-	if err := row.DecodeRecord(&rec); err != nil {
+	err := row.DecodeRecord(&rec)
+	if err == nil && rec.IdempotencyKey != "" {
+		err = w.applier.eraseKey(w.batch, &rec)
+	}
+	if err != nil || row.OrderNumber == 0 {
 		return err
 	}
 	return w.applier.ordering.release(w.batch, orderOf(account.ID(rec.Account), &rec), row.OrderNumber, w.at)

@@ -16,20 +16,28 @@ import (
 	"github.com/harepost/harepost/engine/state/internal/pebbledb"
 )
 
+// LateAfter is how long retention may keep a finished delivery beyond the cutoff for its id.
+const LateAfter = keys.LateAfter
+
 // applyRetain drops deliveries that finished before the command's bounds, with one range per
 // account and status. An empty range gets no tombstone.
 func (s *State) applyRetain(b *writeBatch, _ *Entry, c command.Retain) error {
 	for _, a := range s.accountsBetween(c.First, c.Last) {
+		var lost loss
 		for _, st := range finalStatuses {
-			bound := c.Finished
+			bound, before := c.Finished, b.Count()
 			if st.Dead() {
 				bound = c.Dead
 			}
 			if err := s.dropRows(b, a, st, bound); err != nil {
 				return fmt.Errorf("retention of %s: %w", a, err)
 			}
+			if b.Count() > before {
+				lost.raise(keys.ClassOf(st), bound)
+			}
 		}
 		if err := errors.Join(
+			s.noteDropped(b, a, lost, c.Finished-keys.LateAfter.Milliseconds()),
 			s.dropBodies(b, a, keys.ClassDone, c.Finished),
 			s.dropBodies(b, a, keys.ClassDead, c.Dead),
 		); err != nil {
@@ -105,12 +113,21 @@ func (s *State) applyDropBodies(b *writeBatch, _ *Entry, c command.DropBodies) e
 func (s *State) applyTrim(b *writeBatch, _ *Entry, c command.Trim) error {
 	cut := delivery.FirstID(time.UnixMilli(c.Accepted))
 	for _, a := range s.accountsBetween(c.First, c.Last) {
+		var lost loss
 		err := s.eachFinished(a, func(bucket []byte) error {
 			if c.KeepDead && keys.IsOfDeadLetters(bucket) {
 				return nil
 			}
-			return s.dropRange(b, bucket, append(bucket[:len(bucket):len(bucket)], cut[:]...))
+			end, before := append(bucket[:len(bucket):len(bucket)], cut[:]...), b.Count()
+			err := s.dropRange(b, bucket, end)
+			if p, isRow := keys.ParseRow(end); isRow && b.Count() > before && b.measure == nil {
+				lost.raise(keys.ClassOf(p.Status), s.trimmedUntil(p, c.Accepted))
+			}
+			return err
 		})
+		if err == nil {
+			err = s.noteDropped(b, a, lost, c.Accepted)
+		}
 		if err != nil {
 			return fmt.Errorf("trim %s: %w", a, err)
 		}
@@ -184,18 +201,11 @@ func (s *State) FinishedOf(a account.ID) (*Finished, error) {
 // DiskBytesOf estimates the disk size of an account's deliveries, messages and records.
 func (s *State) DiskBytesOf(a account.ID) (sum int64, err error) {
 	for _, space := range sweptSpaces {
-		prefix := keys.AppendAccount(nil, space, a)
-		end := keys.Successor(prefix)
-		// Measure from the first key: an empty range would count a block of its neighbours.
-		var n uint64
-		first, err := s.db.FirstKey(prefix, end)
-		if err == nil && first != nil {
-			n, err = s.db.EstimateDiskUsage(first, end)
-		}
+		n, err := s.diskBytesUnder(keys.AppendAccount(nil, space, a))
 		if err != nil {
 			return 0, fmt.Errorf("state: size of %s: %w", a, err)
 		}
-		sum += int64(n)
+		sum += n
 	}
 	return sum, nil
 }
@@ -231,6 +241,13 @@ func (f *Finished) WithoutDeadLetters() (others *Finished, hasBoth bool) {
 	others = new(*f)
 	others.ranges = slices.DeleteFunc(slices.Clone(f.ranges), func(r finishedRange) bool { return keys.IsOfDeadLetters(r.bucket) })
 	return others, len(others.ranges) > 0 && len(others.ranges) < len(f.ranges)
+}
+
+// HasDeadLettersBefore reports whether f has a dead letter that was accepted before until, in Unix milliseconds.
+func (f *Finished) HasDeadLettersBefore(until int64) bool {
+	return slices.ContainsFunc(f.ranges, func(r finishedRange) bool {
+		return keys.IsOfDeadLetters(r.bucket) && delivery.ID(r.first[len(r.bucket):]).UnixMilli() < until
+	})
 }
 
 // DiskBytes estimates the disk size of the deliveries accepted before until, in Unix milliseconds.

@@ -111,7 +111,9 @@ type State struct {
 	inMemory inMemorySet
 	backlogs backlogs
 	deleted  deletedEndpoints
+	keyIndex keyIndex
 	erased   atomic.Uint64 // see State.Erased
+	fence    atomic.Int64  // see State.Fence
 	pending  atomic.Int64  // deliveries that are not final
 
 	recordsUsed atomic.Bool  // see Records.Used
@@ -131,7 +133,7 @@ func Open(dir string, o Options) (*State, error) {
 	s.backlogs.init()
 	s.applier.init(s)
 	if err = s.loadMeta(); err == nil { // the other rows of a newer release would look damaged
-		err = errors.Join(s.loadDirectory(), s.loadBacklogs(), s.loadRecordsUsed(), s.countOutsideLanes())
+		err = errors.Join(s.loadDirectory(), s.loadBacklogs(), s.loadRecordsUsed(), s.countOutsideLanes(), s.loadKeyIndex(), s.loadFence())
 	}
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("state: load %s: %w", dir, err), db.Close())

@@ -39,6 +39,7 @@ var (
 	DeliveryCanceled       = declare("delivery.canceled", never)
 	DeliveryReplayed       = declare("delivery.replayed", never)
 	DeliveryPurged         = declare("delivery.purged", always)
+	DeliveriesExported     = declare("delivery.exported", never)
 	ScheduleCreated        = declare("schedule.created", never)
 	ScheduleUpdated        = declare("schedule.updated", unlessOnlyPaused)
 	ScheduleDeleted        = declare("schedule.deleted", always)

@@ -254,19 +254,19 @@ func (b *Board) survey(r registered, scope *Scope, term uint64) *Survey {
 // counts its own local kinds. The others are absent until the leader has counted them in its term,
 // because a zero would look like a recovery. Customers' and minor conditions count as notices.
 func (b *Board) WriteMetrics(out io.Writer) {
-	local := b.Local().Totals
+	local := b.Local()
 	watched, isCurrent := b.Watched()
 	for _, k := range Kinds {
-		n := watched.Totals[k]
+		n, notices := watched.Totals[k], watched.notices[k]
 		if k == CheckFailed && isCurrent { // the leader's own checks can fail too
-			n = max(n, local[k])
+			n = max(n, local.Totals[k])
 		} else if k.Local {
-			n = local[k]
+			n, notices = local.Totals[k], local.notices[k]
 		} else if !isCurrent {
 			continue
 		}
 		const series = "harepost_conditions{kind=%q,severity=%q} %d\n"
-		if notices := watched.notices[k]; notices > 0 && k.Severity != Notice {
+		if notices > 0 && k.Severity != Notice {
 			fmt.Fprintf(out, series, k.Name, Notice, notices)
 			n -= notices
 		}

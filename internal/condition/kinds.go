@@ -61,9 +61,13 @@ func Find(name string) *Kind {
 // The conditions of a node.
 var (
 	StorageFull = declare(Kind{"storage_full", Error, AllAccounts, true, "disk", "Storage full",
-		"Purge dead letters, or give the server more disk space or a higher --max-data-bytes."})
+		"The operator must free or add space; `harepost status` with the admin token says how."})
 	StorageLow = declare(Kind{"storage_low", Warning, OperatorOnly, true, "disk", "Storage nearly full",
-		"Purge dead letters, shorten the retention, or give the server more disk space or a higher --max-data-bytes."})
+		"Free or add disk space."})
+	StorageFilling = declare(Kind{"storage_filling", Warning, OperatorOnly, true, "disk", "Disk will be full",
+		"Limit the data's size with --max-data-bytes, or add disk space."})
+	StorageAtLimit = declare(Kind{"storage_at_limit", Notice, OperatorOnly, true, "disk", "Data at its limit",
+		"Nothing needs to be done. For a longer history, give the server a larger disk and a higher --max-data-bytes."})
 	StorageStalled = declare(Kind{"storage_stalled", Error, AllAccounts, true, "disk", "Disk does not respond",
 		"Check the disk, its mount and the kernel's log. The server resumes by itself when the disk responds."})
 	StateDamaged = declare(Kind{"state_damaged", Error, OperatorOnly, true, "disk", "Damaged files",

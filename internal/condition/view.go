@@ -85,6 +85,9 @@ func (c *Condition) Show(scope *Scope, accountID string) View {
 		v.Cause = "The " + string(s.Type) + " " + s.ID + " needs the operator's attention."
 		v.NextStep = stepView{Text: "Ask the operator, whose list of conditions has the cause."}
 	}
+	if c.Kind == StorageFull && !scope.Operator { // the sizes and the flags are the operator's
+		v.NextStep.Text = c.Kind.Advice
+	}
 	if s.Account != 0 && !scope.Portal {
 		v.Subject.Account = &accountView{accountID, s.AccountName}
 	}

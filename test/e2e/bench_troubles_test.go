@@ -208,3 +208,16 @@ func TestReleaseCheckBenchSoak(t *testing.T) {
 		t.Error("a soak without a timeline")
 	}
 }
+
+func TestBenchPrintsTheStoredBytesAndTheDiskOfADay(t *testing.T) {
+	t.Parallel()
+	for _, args := range [][]string{{"throughput", "--connections=4"}, {"saas", "--applications=10"}} {
+		r, numbers := runQuickScenario(t, append(args, "--systems=engine", "--rate=200", "--payload=4KiB", "--warmup=100ms", "--duration=1s")...)
+		each := numbers["engine: stored for each delivery"]
+		if each < 500 || each > 10_000 {
+			t.Errorf("%s: a delivery of 4 KiB takes %.0f bytes", args[0], each)
+		}
+		day := 1.4 * 86_400 * each * r.Rounds[0].Values[report.DeliveredRate]
+		wantFinding(t, numbers, "engine: disk to provide for a day of this load", 0.999*day, 1.001*day)
+	}
+}

@@ -94,9 +94,10 @@ func TestFirstTasksNameTheirRemedies(t *testing.T) {
 	must.Equal(t, "a timeout of one interval in "+r.Stdout, strings.Contains(r.Stdout, " 5m0s"), true)
 	run("status --strict", "The backups in "+dir)
 
-	// A queue's send with the default number of attempts runs out of them, and the alert has the remedy.
+	// A send runs out of the five attempts that the policy names, and the alert has the remedy.
 	const remedy = "harepost policy set --max-attempts 25"
-	runProcess(t, env, "send", own+"/down", "--data", "x", "--base-delay", "100ms", "--queue", "jobs")
+	run("policy set --max-attempts 5")
+	runProcess(t, env, "send", own+"/down", "--data", "x", "--base-delay", "100ms")
 	cmdtest.Eventually(t, remedy, got.String)
 	dead := org.Root().Read("/v1/dead-letters").Only().Text("queue_id")
 	run("deliveries get "+dead, remedy)

@@ -97,14 +97,17 @@ func TestMaxDataBytesLimitsDirectory(t *testing.T) {
 	}
 }
 
+// directoryBytes counts a table once, also if a backup has a link to it.
 func directoryBytes(t *testing.T, dir string) (n int64) {
 	t.Helper()
+	tables := map[string]bool{}
 	err := filepath.WalkDir(dir, func(_ string, d os.DirEntry, err error) error {
 		if err != nil || d.IsDir() {
 			return nil // the server may delete files during the walk
 		}
-		if info, err := d.Info(); err == nil {
+		if info, err := d.Info(); err == nil && !tables[d.Name()] {
 			n += info.Size()
+			tables[d.Name()] = filepath.Ext(d.Name()) == ".sst"
 		}
 		return nil
 	})

@@ -7,14 +7,16 @@
 // The comments and the `schema` tags of the struct's fields are copied into the OpenAPI documents,
 // where users read them; see package openapi.
 //
-// Only two responses are encoded by hand-written code, because they must not allocate: the response to
-// an accepted send, and the response to a created message.
+// Only three responses are encoded by hand-written code, for speed: the response to an accepted send, the
+// response to a created message, and the lines of an export.
 package jsonenc
 
 import (
+	"bytes"
 	"encoding/json/jsontext"
 	"encoding/json/v2"
 	"slices"
+	"strconv"
 	"sync"
 	"time"
 
@@ -54,10 +56,11 @@ func Append(b []byte, parts ...any) []byte {
 	e := encoders.Get().(*encoder)
 	start := len(b)
 	for _, part := range parts {
-		text, err := json.Marshal(part, e.options)
-		if err != nil {
+		e.text.Reset()
+		if err := json.MarshalWrite(&e.text, part, e.options); err != nil {
 			panic(err)
 		}
+		text := e.text.Bytes()
 		if len(parts) > 1 && (string(text) == "null" || string(text) == "{}") {
 			continue
 		}
@@ -66,7 +69,9 @@ func Append(b []byte, parts ...any) []byte {
 		}
 		b = e.appendWithRaws(b, text)
 	}
-	encoders.Put(e)
+	if e.text.Cap() <= maxPooledBytes {
+		encoders.Put(e)
+	}
 	return b
 }
 
@@ -77,8 +82,12 @@ type Raw []byte
 // An encoder writes null for each Raw, and replaces it afterwards.
 type encoder struct {
 	options json.Options
+	text    bytes.Buffer
 	raws    []placedRaw
 }
+
+// maxPooledBytes is the largest buffer that an idle encoder keeps.
+const maxPooledBytes = 256 << 10
 
 type placedRaw struct {
 	value Raw
@@ -130,4 +139,27 @@ func AppendTime(b []byte, t time.Time) []byte {
 func AppendString(b []byte, s string) []byte {
 	b, _ = jsontext.AppendQuote(b, s) // the error only reports invalid UTF-8
 	return b
+}
+
+// AppendInt appends a number.
+func AppendInt[T int | int64](b []byte, n T) []byte { return strconv.AppendInt(b, int64(n), 10) }
+
+// AppendOrNull appends null for a nil pointer.
+func AppendOrNull[T any](b []byte, value *T, appendValue func([]byte, T) []byte) []byte {
+	if value == nil {
+		return append(b, "null"...)
+	}
+	return appendValue(b, *value)
+}
+
+// AppendList appends an array.
+func AppendList[T any](b []byte, items []T, appendItem func([]byte, T) []byte) []byte {
+	b = append(b, '[')
+	for i := range items {
+		if i > 0 {
+			b = append(b, ',')
+		}
+		b = appendItem(b, items[i])
+	}
+	return append(b, ']')
 }

@@ -3,6 +3,7 @@ package native
 import (
 	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/engine/delivery"
 )
 
 // callbackJSON is a callback of a delivery, with the deliveries that it has caused. Its headers are
@@ -14,6 +15,8 @@ type callbackJSON struct {
 	Method string `json:"method" schema:"enum: $Methods"`
 	// Maximum number of attempts of each report
 	MaxAttempts int `json:"max_attempts" schema:"minimum: 1, maximum: 25"`
+	// Only if neither the callback nor its account has named max_attempts
+	AttemptsSource string `json:"attempts_source,omitzero" schema:"const: server, examples: [server]"`
 	// Expression for the delay before a retry of the callback, in milliseconds
 	RetryDelay string `json:"retry_delay,omitzero" schema:"maxLength: 256"`
 	// Delay from the end of the reported attempt
@@ -41,7 +44,7 @@ func showCallback(c *engine.Callback, attempts []engine.Attempt, idOf func(*engi
 	}
 	v := &callbackJSON{
 		Target: c.Target.URL, Method: c.Method, MaxAttempts: c.Policy.MaxAttempts, RetryDelay: c.RetryDelay,
-		Delay: c.Delay.Milliseconds(), EachAttempt: c.EachAttempt,
+		Delay: c.Delay.Milliseconds(), EachAttempt: c.EachAttempt, AttemptsSource: showSource(c.Policy.Names(delivery.FieldAttempts)),
 	}
 	for i := range attempts {
 		if id := idOf(&attempts[i]); !id.IsZero() {

@@ -84,6 +84,11 @@ type deliveryJSON struct {
 	Labels []string `json:"labels" schema:"items: {minLength: 1, maxLength: 64}, maxItems: 8"`
 	// Maximum number of attempts. A replay allows this many again.
 	MaxAttempts int `json:"max_attempts" schema:"minimum: 1, maximum: 25"`
+	// Only if neither the send nor its account has named max_attempts. The number of attempts then depends on how they fail.
+	AttemptsSource string `json:"attempts_source,omitzero" schema:"const: server, examples: [server]"`
+	// Only for a pending send: how many attempts it still makes if each fails and is retried, including one that is running.
+	// expires_at and next_run_at can end it sooner.
+	AttemptsLeft attemptsLeftJSON `json:"attempts_left,omitzero" schema:"examples: [{min: 4, max: 20}]"`
 	// When the next attempt is due; null if there will be none.
 	NextAttemptAt *time.Time `json:"next_attempt_at"`
 	// No attempt starts after this time; null if the delivery does not expire.
@@ -110,6 +115,11 @@ type deliveryJSON struct {
 	engine.Params // the json tag of a new parameter is all that it needs here
 }
 
+type attemptsLeftJSON struct {
+	Min int `json:"min" schema:"minimum: 1, maximum: 25"` // If each may have done the work, as after a timeout
+	Max int `json:"max" schema:"minimum: 1, maximum: 25"` // If each finds the receiver unavailable
+}
+
 // longTimeout returns a timeout in milliseconds if only a slow job can have it, and otherwise 0.
 func longTimeout(timeout time.Duration) int64 {
 	if timeout <= sendreq.DefaultTimeoutLimit {
@@ -126,6 +136,7 @@ func showDelivery(c *web.Call, d *engine.Delivery) deliveryJSON {
 			return attemptview.Show(&c.Caller, c.Caller.Scope == web.Full, a, d.Target)
 		}),
 		Metadata: d.Metadata, Labels: d.Labels, MaxAttempts: d.MaxAttempts, LongTimeout: longTimeout(d.Timeout),
+		AttemptsSource: showSource(d.NamesAttempts), AttemptsLeft: attemptsLeftJSON(d.AttemptsLeft),
 		NextAttemptAt: jsonenc.TimeOrNull(d.NextAttemptAt), ExpiresAt: jsonenc.TimeOrNull(d.ExpiresAt),
 		WaitingFor: d.WaitingFor, HeldBy: d.HeldBy, FlowKey: jsonenc.OrNull(d.FlowKey), BodyBytes: d.BodyBytes,
 		Callback: callback, FailureCallback: failureCallback, Params: d.Params,

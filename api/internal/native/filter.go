@@ -57,6 +57,21 @@ func (f *filter) set(name, value string) (known bool, err error) {
 	return true, err
 }
 
+// setOfList sets a parameter of a list of deliveries, and ignores other names.
+func (f *filter) setOfList(name, value string) (err error) {
+	if name != "status" {
+		_, err = f.set(name, value)
+		return err
+	}
+	var known bool
+	f.Pending, f.Dead = value == "pending", value == "dead"
+	if f.Status, known = engine.ParseStatus(value); !known && !f.Pending && !f.Dead {
+		err = problem.Invalid("status", problem.Quote([]byte(value)),
+			"one of queued, retrying, delivered, rejected, dead_letter, canceled; or pending or dead for two of them")
+	}
+	return err
+}
+
 // parseFilterText returns the canonical form of a field that is a string.
 func parseFilterText(name, value string) (string, error) {
 	invalid := func(want string) error { return problem.Invalid(name, problem.Quote([]byte(value)), want) }

@@ -19,8 +19,8 @@ type Handlers struct {
 	SignIns    *session.Limiter
 	BatchSends int // the limit of one batch
 
-	// Parameters returns the names of each operation's query parameters, by the operation's id.
-	Parameters func() map[string][]string
+	// Parameters has the names of each operation's query parameters, by the operation's id.
+	Parameters map[string][]string
 
 	OpenSignup      bool // anyone may create an account
 	TrustedAccounts bool // new accounts are trusted by default

@@ -22,7 +22,7 @@ func (h *Handlers) refuseUndocumented(r *web.Route) web.Handler {
 	takesNoBody := r.Method != fasthttp.MethodGet && !hasBody(r) && r.Flags&web.DryRun == 0
 	return func(c *web.Call) error {
 		if len(c.HTTP.URI().QueryString()) > 0 {
-			if err := checkParameters(c, h.Parameters()[c.Route.Doc.ID]); err != nil {
+			if err := checkParameters(c, h.Parameters[c.Route.Doc.ID]); err != nil {
 				return err
 			}
 		}

@@ -1,6 +1,8 @@
 package native
 
 import (
+	"cmp"
+
 	"github.com/valyala/fasthttp"
 
 	"github.com/harepost/harepost/api/internal/jsondec"
@@ -42,12 +44,14 @@ func (h *Handlers) deleteDefaultPolicy(c *web.Call) error {
 	return c.NoContent(h.Engine.Accounts().ChangeDefaultPolicy(c.Context, c.Account, func(*engine.Policy) (*engine.Policy, error) { return nil, nil }))
 }
 
-// policyJSON is a policy. In a schedule it has no sources.
+// policyJSON is a policy. In a schedule it has only the sources that are the server's.
 type policyJSON struct {
 	// server, unless the account has its own
 	Source string `json:"source,omitzero" schema:"enum: [account, server], optional: false"`
-	// server, unless the account's policy names max_attempts. A send in a queue or with on_failure skip, and a schedule, then get 5.
-	AttemptsSource string `json:"attempts_source,omitzero" schema:"enum: [account, server], optional: true"`
+	// server, unless the account's policy names max_attempts. The number of attempts then depends on how they fail.
+	AttemptsSource string `json:"attempts_source,omitzero" schema:"enum: [account, server], optional: false"`
+	// server, unless the account's policy names timeout_ms. A stream then has 15 minutes, and a schedule has its own timeout.
+	TimeoutSource string `json:"timeout_source,omitzero" schema:"enum: [account, server]"`
 	// Maximum number of attempts
 	MaxAttempts int `json:"max_attempts" schema:"minimum: 1, maximum: 25"`
 	// How the delay grows
@@ -69,14 +73,19 @@ type policyJSON struct {
 // showDefaultPolicy returns the policy that an account's sends start from. own may be nil.
 func showDefaultPolicy(own *engine.Policy) policyJSON {
 	v := showPolicy(new(sendreq.PolicyOrDefault(own)))
-	v.Source, v.AttemptsSource = "account", "account"
+	v.Source, v.AttemptsSource, v.TimeoutSource = "account", cmp.Or(v.AttemptsSource, "account"), cmp.Or(v.TimeoutSource, "account")
 	if own == nil {
 		v.Source = "server"
 	}
-	if v.MaxAttempts == 0 {
-		v.AttemptsSource, v.MaxAttempts = "server", delivery.DefaultAttempts
-	}
 	return v
+}
+
+// showSource returns the source of a field of a policy, or "" if the field is named.
+func showSource(isNamed bool) string {
+	if isNamed {
+		return ""
+	}
+	return "server"
 }
 
 func showPolicy(p *engine.Policy) policyJSON {
@@ -84,6 +93,7 @@ func showPolicy(p *engine.Policy) policyJSON {
 		MaxAttempts: p.MaxAttempts, Backoff: "exponential", Jitter: "full",
 		BaseDelay: p.BaseDelay.Milliseconds(), MaxDelay: p.MaxDelay.Milliseconds(), Timeout: p.Timeout.Milliseconds(),
 		RespectRetryAfter: p.RespectRetryAfter, RetryOn: p.RetryOn.Append(nil),
+		AttemptsSource: showSource(p.Names(delivery.FieldAttempts)), TimeoutSource: showSource(p.Names(delivery.FieldTimeout)),
 	}
 	if p.Backoff == engine.BackoffFixed {
 		v.Backoff = "fixed"

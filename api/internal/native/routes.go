@@ -41,7 +41,7 @@ func (h *Handlers) sendRoutes() []web.Route {
 		}},
 		{Method: "PATCH", Path: "/v1/default-policy", Access: Account, Scope: web.Full, Handle: h.changeDefaultPolicy, Doc: web.Doc{
 			ID: "changeDefaultPolicy", Tag: "Deliveries", Summary: "Change the default policy",
-			Description: "Omitted and null fields keep their values. Deliveries keep the policy with which they were accepted.",
+			Description: "Omitted and null fields keep their values. The policy stores only the fields that it has named. `attempts_source` or `timeout_source` with the value `server` returns that field to the server's default. Deliveries keep the policy with which they were accepted.",
 			In:          "Policy", Out: web.Out(200, "DefaultPolicy", "The changed policy"), Responses: []string{"UpgradeNodes"},
 		}},
 		{Method: "DELETE", Path: "/v1/default-policy", Access: Account, Scope: web.Full, Handle: h.deleteDefaultPolicy, Doc: web.Doc{
@@ -58,6 +58,15 @@ func (h *Handlers) deliveryRoutes() []web.Route {
 			ID: "listDeliveries", Tag: "Deliveries", Summary: "List deliveries, newest first",
 			Description: "Lists the account's retained deliveries that match all given filters. " + boundedScan,
 			Params:      withFilters("Limit", "Cursor", "Status"), Out: web.Out(200, "DeliveryPage", "A page of results"),
+		}},
+		{Method: "GET", Path: "/v1/deliveries/export", Access: Account, Scope: web.Read, Handle: h.exportDeliveries, Outer: web.InParts, Flags: web.LargeResponse, Doc: web.Doc{
+			ID: "exportDeliveries", Tag: "Deliveries", Summary: "Export the deliveries that have ended",
+			Description: "Streams the stored deliveries that have ended in a period and match all given filters, one JSON object per line, in the order " +
+				"of their ids. Periods that meet miss no delivery and share none. If the export fails after its first line, its last line is an error, " +
+				"or is incomplete, and the response lacks its last chunk. That includes a period of which retention or the size limit has deleted a part. " +
+				"The audit trail records an export with `include=payload`.",
+			Params:    withFilters("EndedSince", "EndedUntil", "ExportCursor", "IncludePayload", "Status"),
+			Responses: []string{"Export", "ExportIncomplete", "Forbidden", "UpgradeNodes"},
 		}},
 		{Method: "GET", Path: "/v1/deliveries/{id}", Access: Account, Scope: web.Read, Handle: h.GetDelivery, Doc: web.Doc{
 			ID: "getDelivery", Tag: "Deliveries", Summary: "Get a delivery with its attempts",
@@ -585,4 +594,4 @@ func withFilters(params ...string) []string {
 }
 
 const boundedScan = "A page examines about 2,000 deliveries, so **an empty page does not mean that nothing matches**: " +
-	"follow `next_cursor` until it is null. That also holds for an idempotency key."
+	"follow `next_cursor` until it is null. An idempotency key is looked up in an index instead, except among the sends that a release before 0.12.0 has stored."

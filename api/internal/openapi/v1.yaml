@@ -321,6 +321,9 @@ components:
     StatsDestination: {name: destination, in: query, description: 'Only this destination: scheme://host:port, flow: followed by a flow key, or a host that has one destination', schema: {type: string, maxLength: 2400}, example: 'https://erp.acme.example:443'}
     StatsEndpoint: {name: endpoint, in: query, description: Only the endpoint with this id, schema: {type: string, pattern: $EndpointID}, example: ep_371bd409BBnY7ILwr4csxLstxKj}
     StatsApp: {name: app, in: query, description: Only the application or inbox with this id or uid, schema: {type: string, maxLength: 256}, example: acme}
+    EndedSince: {name: ended_since, in: query, description: 'Ended at or after this time. Without it, the export begins with the oldest stored delivery, and reports no deletion.', schema: {type: string, format: date-time}, example: '2026-06-10T14:00:00Z'}
+    EndedUntil: {name: ended_until, in: query, description: 'Ended before this time, which may be at most 5 seconds ahead. The default is now.', schema: {type: string, format: date-time}, example: '2026-06-10T15:00:00Z'}
+    ExportCursor: {name: cursor, in: query, description: 'To continue an export that was cut off, the queue_id in its last whole line. Give the same period.', schema: {type: string, pattern: $DeliveryID}, example: hr_06k3v9d0g1h2j3k4m5n6p7q8r8}
     IncludePayload: {name: include, in: query, description: Set to payload to include the headers and body., schema: {type: string, enum: [payload]}, example: payload}
     PurgeAll: {name: all, in: query, description: 'Set to true, instead of a filter, to remove all dead letters.', schema: {type: boolean}, example: true}
     PurgeDryRun: {name: dry_run, in: query, description: Count the matches without removing them., schema: {type: boolean, default: false}, example: true}
@@ -457,10 +460,18 @@ components:
       x-status: 409
       description: Only restricted keys would remain.
       content: {application/json: {schema: {$ref: Error}, example: {error: this is the account's last unrestricted key}}}
+    Export:
+      x-status: 200
+      description: One delivery per line
+      content: {application/x-ndjson: {schema: {type: string, contentMediaType: application/x-ndjson, contentSchema: {$ref: ExportedDelivery}, description: Each line is an ExportedDelivery.}, example: "{\"queue_id\":\"hr_06k3v9d0g1h2j3k4m5n6p7q8r8\",...}\n"}}
+    ExportIncomplete:
+      x-status: 410
+      description: Retention or the size limit has deleted a part of the period, and nothing is left to export. After other lines, this error is the last line instead.
+      content: {application/json: {schema: {$ref: Error}, example: {error: a part of the period is deleted, detail: 'retention or --max-data-bytes has deleted deliveries that may have ended as late as 2026-06-10T14:20:00.000Z; the export has all others. Export sooner, or keep the history for longer'}}}
     UpgradeNodes:
       x-status: 409
       description: A node in the cluster runs a release without this feature. Upgrade the node named in `detail`.
-      content: {application/json: {schema: {$ref: Error}, example: {error: not possible before all nodes of the cluster are upgraded, detail: 'a policy without max_attempts: node n2 runs a release that cannot read this: upgrade it first'}}}
+      content: {application/json: {schema: {$ref: Error}, example: {error: not possible before all nodes of the cluster are upgraded, detail: 'a policy that keeps only what it names: node n2 runs a release that cannot read this: upgrade it first'}}}
     QueueNotEmpty:
       x-status: 409
       description: The queue has pending deliveries.
@@ -535,20 +546,22 @@ components:
       type: object
       description: How a delivery is retried. All fields are optional. The defaults are the server's, which the account's default policy replaces.
       properties:
-        max_attempts: {type: integer, description: 'Maximum number of attempts, 1 to 25; other values are clamped. Default: 25, but 5 in a queue, with on_failure skip, and for a schedule.'}
+        max_attempts: {type: integer, description: 'Maximum number of attempts, 1 to 25; other values are clamped. A number counts exactly. Default: 25, of which a failure that may have done the work uses five: a timeout after sending, a 3xx, a broken stream, or any failure after 10 s. In a queue, with on_failure skip and for a schedule, the default is 5, not counting failed connections and a quick 429, 502, 503 or 504. With those, a schedule gets up to 25 until its next run, and the others get up to 10.'}
         backoff: {type: string, enum: [exponential, fixed], description: 'Whether the delay doubles with each attempt. Default: exponential.'}
         base_delay_ms: {type: integer, description: 'The first retry delay, 100 to 60000; other values are clamped. Default: 1000.'}
         max_delay_ms: {type: integer, description: 'The longest retry delay, 1000 to 43200000 (12 h); other values are clamped. Default: 3600000.'}
         jitter: {type: string, enum: [full, none], description: 'full: wait a random time up to the delay; none: wait exactly the delay. Default: full.'}
-        timeout_ms: {type: integer, description: "Time limit of each attempt, up to the end of the response headers or of a streamed 2xx, from 1000 to 30000, in a schedule to 900000, or to the server's --max-timeout; other values are clamped. Default: 10000."}
+        timeout_ms: {type: integer, description: "Time limit of each attempt, up to the end of the response headers or of a streamed 2xx, from 1000 to 30000, in a schedule to 900000, or to the server's --max-timeout; other values are clamped. Default: 30000, and 900000 once a 2xx streams; for a schedule 900000, or the time between its runs."}
         respect_retry_after: {type: boolean, description: "Whether a target's Retry-After header replaces the delay. Default: true."}
         retry_on: {type: array, description: '4xx statuses to retry instead of rejecting the delivery. 3xx, 408, 429 and 5xx are always retried. Default: none.', items: {type: integer, minimum: 300, maximum: 599}}
-      examples: [{max_attempts: 10, backoff: exponential, base_delay_ms: 1000, max_delay_ms: 3600000, jitter: full, timeout_ms: 10000, respect_retry_after: true, retry_on: [409, 423]}]
+        attempts_source: {type: string, enum: [account, server], description: "server selects the server's default for max_attempts, unless another number stands beside it. A policy or a schedule that is read and written back thus stays as it is."}
+        timeout_source: {type: string, enum: [account, server], description: "The same for timeout_ms."}
+      examples: [{attempts_source: account, timeout_source: account, max_attempts: 10, backoff: exponential, base_delay_ms: 1000, max_delay_ms: 3600000, jitter: full, timeout_ms: 10000, respect_retry_after: true, retry_on: [409, 423]}]
     DefaultPolicy:
       x-go: native.policyJSON
       description: The policy that an account's sends start from. See Policy for the fields.
       properties: {warnings: {$ref: Warnings}}
-      examples: [{source: account, attempts_source: account, max_attempts: 15, backoff: exponential, base_delay_ms: 1000, max_delay_ms: 3600000, jitter: full, timeout_ms: 10000, respect_retry_after: true, retry_on: [409]}]
+      examples: [{source: account, attempts_source: account, timeout_source: account, max_attempts: 15, backoff: exponential, base_delay_ms: 1000, max_delay_ms: 3600000, jitter: full, timeout_ms: 10000, respect_retry_after: true, retry_on: [409]}]
     Send:
       type: object
       description: 'A request to deliver. Its fields, also those of nested objects, may be named in camel case, such as `idempotencyKey`. The server also reads a fractional or negative delay, a time as a Unix number, and a key as a whole number.'
@@ -701,6 +714,12 @@ components:
       x-go: native.listedDeliveryJSON
       description: A delivery in a list.
       examples: [{queue_id: hr_06k3v9d0g1h2j3k4m5n6p7q8r8, target: https://your-app.com/webhook, method: POST, status: delivered, last_status: 200, cause: null, account_id: acc_04t9qm2x7c3e0, account_name: Acme, message_id: msg_371bc3eSyvxDvEKfbE4Lxogo9K2, event_type: order.paid, destination: https://your-app.com:443, idempotency_key: ord_123-paid, created_at: '2026-06-10T14:22:10Z', key_id: key_06k3v9d0g1h2j, updated_at: '2026-06-10T14:22:12Z', attempts: 1, next_attempt_at: null}]
+    ExportedDelivery:
+      x-go: [native.exportedJSON, '*native.payloadJSON']
+      description: A line of an export.
+      examples:
+        - {queue_id: hr_06k3v9d0g1h2j3k4m5n6p7q8r8, status: canceled, target: 'https://your-app.com/hook', method: POST, created_at: '2026-06-10T14:22:10.120Z', ended_at: '2026-06-10T14:22:11.004Z', last_status: null, cause: canceled, idempotency_key: order-7, labels: [shop], ordering_key: customer-7, flow_key: mail, queue: imports, schedule_id: nightly, callback_of: hr_06k3v9d0g1h2j3k4m5n6p7q8r8, key_id: key_04t9qm2x7c3e0, metadata: {order: 7}, attempts: [], headers: {}, body: eA==, body_encoding: base64, body_dropped: true}
+        - {queue_id: hr_06k3v9d0g1h2j3k4m5n6p7q8r8, status: canceled, target: 'https://your-app.com/hook', method: POST, created_at: '2026-06-10T14:22:10.120Z', ended_at: '2026-06-10T14:22:11.004Z', last_status: null, cause: canceled, idempotency_key: null, labels: [], message_id: msg_2ZQ4mN8vXyK1aB3cD5eF7gH9jL0, event_id: evt_7, event_type: order.paid, app_id: app_2ZQ4mN8vXyK1aB3cD5eF7gH9jL0, app_uid: acme, endpoint_id: ep_2ZQ4mN8vXyK1aB3cD5eF7gH9jL0, attempts: []}
     Delivery:
       x-go: [native.deliveryJSON, '*native.orderingJSON', '*native.payloadJSON']
       description: A delivery with its attempts.
@@ -709,6 +728,7 @@ components:
         retry_delay: {description: "The send's retry expression, if it had one", maxLength: 256, examples: ['1000 * pow(2, retried)']}
         schedule_id: {pattern: $ScheduleID, description: 'For a run: its schedule', examples: [nightly]}
         planned_at: {description: 'For a run: its planned time', examples: ['2026-06-10T01:00:00Z']}
+        next_run_at: {description: 'For a run with the default attempts: when the next run is due. From then on, five attempts are the most.', examples: ['2026-06-11T01:00:00Z']}
         callback_of: {pattern: $DeliveryID, description: 'Only for a callback: the delivery that it reports', examples: [hr_06k3v9d0g1h2j3k4m5n6p7q8r8]}
         credential: {pattern: $ShortName, description: "The send's stored credential, if it had one.", examples: [erp]}
         traceparent: {maxLength: 55, description: 'The W3C trace context of its acceptance, if it has a trace.', examples: ['00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01']}

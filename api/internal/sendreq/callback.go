@@ -1,12 +1,10 @@
 package sendreq
 
 import (
-	"cmp"
 	"time"
 
 	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/engine"
-	"github.com/harepost/harepost/engine/delivery"
 )
 
 // readCallback reads the object in a field of a send; null gives nil. Its fields are read as if they
@@ -48,7 +46,7 @@ func (r *Request) readCallback(field string) (*engine.Callback, error) {
 		return nil, err
 	}
 	r.dropSignatureHeaders()
-	r.Send.Policy.MaxAttempts = cmp.Or(r.Send.Policy.MaxAttempts, delivery.DefaultAttempts)
+	r.finishPolicy()
 	if r.Send.Method == "GET" {
 		r.Warn(field + " has no body: a GET is sent without one")
 	}

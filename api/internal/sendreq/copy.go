@@ -10,7 +10,10 @@ import (
 // moveIntoPolicy moves the members that a delivery shows at its top to where a send has them.
 func moveIntoPolicy(o jsondec.Members) {
 	policy := jsondec.ParseMembers(o["delivery"])
-	for _, name := range []string{"max_attempts", "timeout_ms"} {
+	if policy["max_attempts"] != nil { // the caller has added it
+		delete(o, "attempts_source")
+	}
+	for _, name := range []string{"max_attempts", "attempts_source", "timeout_ms"} {
 		if o[name] != nil && policy[name] == nil {
 			policy[name] = o[name]
 			o["delivery"] = policy.Text()

@@ -10,6 +10,7 @@ import (
 
 	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/internal/targeturl"
 )
 
@@ -78,7 +79,8 @@ func TestSendDefaults(t *testing.T) {
 	send := mustDecode(t, with("")).Send
 	want := engine.Policy{
 		MaxAttempts: 25, Backoff: engine.BackoffExponential, Jitter: engine.JitterFull,
-		BaseDelay: time.Second, MaxDelay: time.Hour, Timeout: 10 * time.Second, RespectRetryAfter: true,
+		BaseDelay: time.Second, MaxDelay: time.Hour, Timeout: 30 * time.Second, RespectRetryAfter: true,
+		Unnamed: delivery.AdaptiveFields,
 	}
 	if send.Policy != want {
 		t.Errorf("policy %+v, want %+v", send.Policy, want)
@@ -197,9 +199,9 @@ func TestSendWarnsOnlyOfClampedNumbers(t *testing.T) {
 func TestSendPolicyClamps(t *testing.T) {
 	f := func(policy string, want func(p *engine.Policy)) {
 		t.Helper()
-		expected := defaultPolicy
-		expected.MaxAttempts = 25
+		expected := delivery.ServerPolicy()
 		want(&expected)
+		expected.Unnamed = delivery.AdaptiveFields &^ delivery.PolicyField(strings.Split(policy, `"`)[1])
 		if got := mustDecode(t, with(`"delivery":`+policy)).Send.Policy; got != expected {
 			t.Errorf("%s:\n got %+v\nwant %+v", policy, got, expected)
 		}
@@ -475,8 +477,8 @@ func TestSendRequestReuse(t *testing.T) {
 		}
 		send := r.Send
 		send.Target, send.Headers, send.Labels = engine.Target{}, nil, nil
-		fresh := engine.Send{Method: "POST", Policy: defaultPolicy}
-		fresh.Policy.MaxAttempts = 25
+		fresh := engine.Send{Method: "POST", Policy: delivery.ServerPolicy()}
+		fresh.Policy.Unnamed = delivery.AdaptiveFields
 		if fmt.Sprint(send) != fmt.Sprint(fresh) || len(r.Send.Headers)+len(r.Send.Labels)+len(r.Warnings.List) != 0 {
 			t.Errorf("left over: %+v, warnings %q", r.Send, r.Warnings.List)
 		}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/VictoriaMetrics/metrics"
+	"github.com/valyala/fasthttp"
 
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/internal/publicurl"
@@ -31,6 +32,10 @@ type Env struct {
 
 	Cluster   Cluster          // nil on a standalone server
 	Uncertain *metrics.Counter // results that were replaced by ErrUncertain
+
+	// Serve handles a request that this node makes itself; see InParts.
+	Serve        fasthttp.RequestHandler
+	WriteTimeout time.Duration
 
 	// AskLeader makes one request without a body to another node that is the leader, with a client's
 	// key. The status is 0 if no leader has handled it soon. It must be called in a cluster.

@@ -120,7 +120,7 @@ func (m *Membership) verify(h *Hello) *Refusal {
 			h.NodeID, h.Version, h.Protocol, me.NodeID, m.o.Version, Protocol)}
 	case h.Commands < engine.BaseProtocol:
 		// It is not final, because the older nodes may be the working cluster, and must not exit.
-		return &Refusal{Why: fmt.Sprintf("node %s runs version %s, which cannot read what node %s writes with version %s: first bring all nodes to 0.10.0",
+		return &Refusal{Why: fmt.Sprintf("node %s runs version %s, which cannot read what node %s writes with version %s: first bring all nodes to 0.11.0",
 			h.NodeID, h.Version, me.NodeID, m.o.Version)}
 	case h.NodeID == me.NodeID && h.ClusterID == "" && me.ClusterID != "":
 		return idTaken(h.NodeID, m.o.Address, h.Address, hasEmptyDirectory)

@@ -30,7 +30,7 @@ func TestPeerOfRelease070IsRefusedByNameAndNeedNotExit(t *testing.T) {
 		h := n.startNode(vfs.NewMem(), "n2", "a2").member("c", 1, 10).hello()
 		h.Commands, h.Version = engine.BaseProtocol-1, "0.7.0"
 		refusal := node.verify(&h)
-		if refusal == nil || refusal.Final || !strings.Contains(refusal.Why, "node n2 runs version 0.7.0") || !strings.Contains(refusal.Why, "to 0.10.0") {
+		if refusal == nil || refusal.Final || !strings.Contains(refusal.Why, "node n2 runs version 0.7.0") || !strings.Contains(refusal.Why, "to 0.11.0") {
 			t.Errorf("the refusal is %+v", refusal)
 		}
 	})

@@ -172,7 +172,7 @@ func firstLogIndex(t *testing.T, n *harness.Server) (index int) {
 	return index
 }
 
-// An operator skips releases by mistake, from one that cannot read protocol 8. The old nodes must continue,
+// An operator skips releases by mistake, from one that cannot read protocol 9. The old nodes must continue,
 // and the upgraded one must be able to return. Once two are upgraded, they continue without the third.
 func TestOlderReleaseRefusedAsPeerKeepsItsCluster(t *testing.T) {
 	t.Parallel()
@@ -187,7 +187,7 @@ func TestOlderReleaseRefusedAsPeerKeepsItsCluster(t *testing.T) {
 		must.NoError(t, c.Launch(n))
 	}
 	awaitAdvice := func(n *harness.Server) {
-		svixuser.WaitFor(t, "the advice", func() bool { return strings.Contains(n.Process.Stderr.Tail(100), "first bring all nodes to 0.10.0") })
+		svixuser.WaitFor(t, "the advice", func() bool { return strings.Contains(n.Process.Stderr.Tail(100), "first bring all nodes to 0.11.0") })
 	}
 
 	install(first, current)

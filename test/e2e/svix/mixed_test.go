@@ -2,7 +2,6 @@ package svix
 
 import (
 	"testing"
-	"time"
 
 	"github.com/harepost/harepost/bench/harness"
 	"github.com/harepost/harepost/test/cmdtest"
@@ -31,9 +30,6 @@ func TestEndpointIsDeletedBesideTheLastRelease(t *testing.T) {
 	app, ep, _ := svixuser.Subscribe(org, 500)
 	waiting := app.Send("a")
 	ep.AwaitAttempts(1)
-	now := time.Now().UTC()
-	ep.Retry503 = false
-	ep.Post("/replay-missing", `{"since":%q,"asOf":%q}`, now.Add(-time.Hour).Format(time.RFC3339), now.Format(time.RFC3339)).Is(503).Mentions("upgrade it first")
 	ep.Delete("").Is(204)
 	waiting.Read("?with_status=true").Field("delivery").Has(`{"status":"failed"}`)
 	waiting.AwaitAttempts(2).Mentions("the endpoint was deleted")
@@ -44,7 +40,7 @@ func TestEndpointIsDeletedBesideTheLastRelease(t *testing.T) {
 	c.stopAndCheck()
 }
 
-func TestJobByPayloadWaitsForTheUpgradeAndSurvivesAFailover(t *testing.T) {
+func TestJobByPayloadSurvivesAFailoverToTheLastRelease(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, harnesstest.LastReleased(t), "--dev", svixuser.EncryptionFlag(t))
 	first := c.Nodes[0]
@@ -56,14 +52,8 @@ func TestJobByPayloadWaitsForTheUpgradeAndSurvivesAFailover(t *testing.T) {
 	for _, currency := range []string{"XXX", "EUR", "XXX", "XXX", "XXX"} {
 		v1.Post("/v1/send", `{"target":%q,"delay_ms":3600000,"body":{"currency":%q}}`, target, currency).Is(202)
 	}
-	const cancel = `{"filter":{"payload":"xxx"},"rate_per_second":1}`
 	v1.Read("/v1/deliveries?payload=xxx").Count(4)
-	v1.Post("/v1/deliveries/cancel", cancel).Is(409).Mentions("upgrade it first")
-
-	c.upgrade(c.Nodes[1])
-	c.upgrade(c.Nodes[2])
-	c.lead(first)
-	job := "/v1/jobs/" + v1.Post("/v1/deliveries/cancel", cancel).Is(202).Text("job_id")
+	job := "/v1/jobs/" + v1.Post("/v1/deliveries/cancel", `{"filter":{"payload":"xxx"},"rate_per_second":1}`).Is(202).Text("job_id")
 	c.lead(c.Nodes[1])
 	svixuser.WaitFor(t, "the job to end", func() bool { return v1.Read(job).Text("status") == "done" })
 	v1.Read(job).Has(`{"done":4}`).Field("filter").Has(`{"payload":"xxx"}`)
@@ -71,29 +61,42 @@ func TestJobByPayloadWaitsForTheUpgradeAndSurvivesAFailover(t *testing.T) {
 	c.stopAndCheck()
 }
 
-func TestWildcardWaitsForTheLastNodeAndThenHoldsOnEveryLeader(t *testing.T) {
+func TestDefaultAttemptsWaitForTheLastNodeAndThenSurviveAFailover(t *testing.T) {
 	t.Parallel()
-	const wildcard = `{"eventTypes":["order.*"]}`
 	c := startCluster(t, harnesstest.LastReleased(t), "--dev")
-	c.upgrade(c.Nodes[0])
-	c.upgrade(c.Nodes[1])
-	c.lead(c.Nodes[0])
-	org, old := c.org(c.Nodes[0]), c.Nodes[2]
-	org.NewEventTypes("order.paid")
-	app, ep, r := svixuser.Subscribe(org, 200)
-	ep.Retry503 = false
-	ep.Patch("", wildcard).Is(503).Mentions("ends in .*").Mentions(old.ID).Mentions("upgrade it first")
-	ep.Patch("", `{"eventTypes":["order.paid"]}`).Is(200)
+	first, old := c.Nodes[0], c.Nodes[1]
+	anyone := c.org(first).Root()
+	v1 := anyone.As(anyone.Admin().Post("/v1/accounts", `{"name":"shop"}`).Is(201).Text("api_key"))
+	v1.Patch("/v1/default-policy", `{"base_delay_ms":100,"max_delay_ms":1000}`).Is(200)
+	c.upgrade(first)
+	c.lead(first)
+	send := func(status int, more string) (path string) {
+		return "/v1/deliveries/" + v1.Post("/v1/send", `{"target":%q%s}`, svixuser.NewReceiver(t, status).URL, more).Is(202).Text("queue_id")
+	}
+	wantDead := func(path string, attempts int) {
+		t.Helper()
+		svixuser.WaitFor(t, "a dead letter", func() bool { return v1.Read(path).Text("status") == "dead_letter" })
+		must.Equal(t, "its attempts", len(v1.Read(path).Object["attempts"].([]any)), attempts)
+	}
+
+	// The old node applies, and then continues, what the new leader has accepted.
+	const newTimeout = `{"timeout_source":"server"}`
+	v1.Patch("/v1/default-policy", newTimeout).Is(409).Mentions("upgrade it first")
+	queued := send(502, `,"queue":"a"`)
+	c.lead(old)
+	wantDead(queued, 5)
 
 	c.upgrade(old)
-	svixuser.WaitFor(t, "the wildcard to be accepted", func() bool { return ep.Patch("", wildcard).Status == 200 })
-	var sent []svixuser.Resource
-	for _, n := range c.Nodes {
-		c.lead(n)
-		app.Send("orders.paid")
-		sent = append(sent, app.Send("order.item.added"))
-		sent[len(sent)-1].AwaitAttempts(1)
-	}
-	r.Got(sent...)
+	c.upgrade(c.Nodes[2])
+	c.roles()
+	v1.Read("/v1/default-policy").Has(`{"timeout_ms":10000,"timeout_source":"account"}`)
+	svixuser.WaitFor(t, "the new timeout", func() bool { return v1.Patch("/v1/default-policy", newTimeout).Status == 200 })
+	queued, redirected := send(502, `,"queue":"a"`), send(302, "")
+	leader, _ := c.roles()
+	leader.Kill() // a transfer would fail, because nodes that have just started refuse their votes
+	must.NoError(t, c.Start(cmdtest.Context(t)))
+	v1.Read("/v1/default-policy").Has(`{"timeout_ms":30000,"base_delay_ms":100}`)
+	wantDead(queued, 10)
+	wantDead(redirected, 5)
 	c.stopAndCheck()
 }

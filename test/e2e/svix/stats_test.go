@@ -148,10 +148,18 @@ func TestReceiversWeekSurvivesAKilledLeader(t *testing.T) {
 	c := startCluster(t, harnesstest.Program(t), svixuser.Retries("10ms"))
 	leader, followers := c.roles()
 	s := newCountedShop(c.org(leader))
+	restart := func() {
+		must.NoError(t, c.Start(cmdtest.Context(t)))
+		c.lead(leader)
+		s.check(t, leader.Address)
+	}
+	s.check(t, leader.Address)
+	// A node that has never saved its counts shows none from before the minute of its start.
+	must.NoError(t, leader.Stop(cmdtest.Context(t)))
+	restart()
+	s.send() // only the log has this round
 	s.check(t, leader.Address)
 	leader.Kill()
 	s.check(t, followers[0].Address)
-	must.NoError(t, c.Start(cmdtest.Context(t)))
-	c.lead(leader)
-	s.check(t, leader.Address)
+	restart()
 }

@@ -347,8 +347,8 @@ test("the retry policy is changed, and a number of attempts that was not named s
   await checkView(page, "policy-dialog");
   await confirm("Save");
   await see(page, "The retry policy is saved");
-  const { attempts_source, base_delay_ms, backoff, retry_on } = await stored();
-  assert.deepEqual([attempts_source, base_delay_ms, backoff, retry_on], ["server", 2500, "fixed", [404, 409]]);
+  const { attempts_source, timeout_source, base_delay_ms, backoff, retry_on } = await stored();
+  assert.deepEqual([attempts_source, timeout_source, base_delay_ms, backoff, retry_on], ["server", "server", 2500, "fixed", [404, 409]]);
 
   await button(page, "Change policy").click();
   await field(page, "Attempts").fill("25");
@@ -356,10 +356,31 @@ test("the retry policy is changed, and a number of attempts that was not named s
   await confirm("Save");
   await until("the named number", async () => (await stored()).attempts_source === "account");
   assert.deepEqual((await stored()).retry_on, []);
+
+  await api("PATCH", "/v1/default-policy", { timeout_ms: 10_000 });
+  await page.reload();
+  await button(page, "Change policy").click();
+  await field(page, "Timeout (s)").fill("");
+  await confirm("Save");
+  await see(page, "A 2xx may then stream for up to 15 minutes");
+  await until("the server's timeout", async () => (await stored()).timeout_ms === 30_000);
+  assert.equal((await stored()).attempts_source, "account");
   await button(page, "Use the server's default").click();
   await confirm("Use the default");
   await see(page, "Sends use the server's default");
   await screenshot(page, "settings");
+});
+
+test("a pending send shows its attempts left, and a number in its form makes them exact", async (t) => {
+  const { page, api, confirm } = await open(t, "/deliveries");
+  const { queue_id: id } = await api("POST", "/v1/send", { target: "http://127.0.0.1:19999/later", delay_ms: 3_600_000 });
+  await visit(page, `/deliveries/${id}`);
+  await see(page, "5 to 25, depending on how they fail");
+  await button(page, "Change").click();
+  await field(page, "Attempts allowed").fill("25");
+  await confirm("Save");
+  await see(page, "The delivery is changed");
+  assert.deepEqual((await api("GET", `/v1/deliveries/${id}`)).attempts_left, { min: 25, max: 25 });
 });
 
 test("older jobs, a send by a part of its URL, and a destination by its port are found", async (t) => {

@@ -125,6 +125,7 @@ test("the overview shows a busy day, a full disk and a lagging node", async (t) 
     for (const name in counts) stats.totals[name] += counts[name];
   });
   Object.assign(stats.disk, { data_bytes: 2 ** 35, limit_bytes: 2 ** 35, full: true });
+  stats.disk.forecast = { measured_seconds: 86_400, bytes_per_day: 2 ** 33, level_bytes: 2 ** 35, full_at: "2030-06-10T14:00:00Z" };
   const { schemas } = (await admin("GET", "/v1/openapi.json")).components;
   const [cluster] = schemas.ClusterStatus.examples;
   const node = (n, fields) => ({ ...cluster.nodes[0], node_id: `n${n}`, ...fields });
@@ -135,6 +136,7 @@ test("the overview shows a busy day, a full disk and a lagging node", async (t) 
   await page.route("**/v1/stats?period=day", (route) => route.fulfill({ json: stats }));
   await follow(link(page, "Overview"));
   assert.equal(await link(page, "Last 24 hours").getAttribute("aria-current"), "true");
+  await see(page.locator("[data-key=Disk]"), /Growth.*8\sGiB a day in the last 24\sh.*levels off at 32\sGiB, but the disk would be full at/);
   const [first, , third] = await rows(page, "Nodes").allTextContents();
   assert.match(first, /n1.*Leader.*Up to date.*2026f/);
   assert.match(third, /n3.*Follower.*Unreachable.*1,200 entries/);

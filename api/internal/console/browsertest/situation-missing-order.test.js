@@ -148,7 +148,7 @@ test("a send is found by its idempotency key or label, and a miss says where the
   await seeRows(page, "Deliveries", 2);
   await search(page, "inv-3");
   await see(page.getByRole("list", { name: "Searched", exact: true }), "labels and trace ids of deliveries");
-  await see(page.getByRole("list", { name: "Not searched" }), "what retention or a purge has removed");
+  await see(page.getByRole("list", { name: "Not searched" }), "what retention, --max-data-bytes or a purge has removed");
 
   // The server stops only after 50,000 deliveries. The cursor is the second send, which is then left out.
   const [second] = (await shop.api("GET", "/v1/deliveries?label=nightly")).data;

@@ -102,7 +102,7 @@ func (c *BackupCmd) save(sh *terminal.Shell) (summary backup.Summary, err error)
 	if err != nil {
 		return summary, fmt.Errorf("backup: %w", localdir.ExplainDenied(err))
 	}
-	if summary, err = c.fetch(sh, f); err != nil {
+	if summary, err = c.fetch(sh, localdir.WriteSteadily(f)); err != nil {
 		return summary, errors.Join(err, osfile.Release(f, os.Remove))
 	}
 	if err := f.Sync(); err != nil {

@@ -29,6 +29,7 @@ import (
 type DeliveriesCmd struct {
 	Get    deliveriesGetCmd    `cmd:"" help:"Show a delivery with its attempts."`
 	List   deliveriesListCmd   `cmd:"" help:"List deliveries, newest first."`
+	Export deliveriesExportCmd `cmd:"" help:"Write the deliveries that have ended, with their attempts, as NDJSON."`
 	Replay deliveriesReplayCmd `cmd:"" help:"Replay finished deliveries by id, each with a new budget of attempts."`
 	RunNow deliveriesRunCmd    `cmd:"" name:"run" help:"Attempt pending deliveries now, by id or by filter."`
 	Change deliveriesChangeCmd `cmd:"" help:"Change the time, target, headers or policy of pending deliveries, by id or by filter."`
@@ -196,6 +197,9 @@ func printDelivery(sh *terminal.Shell, api *remote.Session, d client.Delivery) {
 		}
 	}
 	fmt.Fprintln(sh.Out)
+	if d.AttemptsLeft.Max > 0 {
+		fmt.Fprintf(sh.Out, "%s %s\n", p.Dim("attempts left:"), attemptsLeftText(&d))
+	}
 	if d.WaitingFor == "order" && d.OrderingKey != "" {
 		list := "harepost deliveries list --ordering-key=" + phrase.Word(d.OrderingKey) + remote.AccountFlags{AccountID: d.AccountID}.AccountFlag()
 		fmt.Fprintf(sh.Out, "%s %s\n", p.Dim("to see what it waits for:"), terminal.Printable(list))
@@ -212,6 +216,21 @@ func printDelivery(sh *terminal.Shell, api *remote.Session, d client.Delivery) {
 	if advice := failureOf(&d).Advice(); advice != "" {
 		fmt.Fprintf(sh.Out, "\n%s\n", p.Dim(advice))
 	}
+}
+
+// attemptsLeftText says how many attempts a pending send has left.
+func attemptsLeftText(d *client.Delivery) string {
+	left, text := d.AttemptsLeft, strconv.Itoa(d.AttemptsLeft.Max)
+	if left.Min < left.Max {
+		text = fmt.Sprintf("%d to %d, depending on how they fail", left.Min, left.Max)
+		if !d.NextRunAt.IsZero() {
+			text += ", until the next run at " + terminal.TimeText(&d.NextRunAt)
+		}
+	}
+	if d.ExpiresAt != nil {
+		text += ", unless it expires first"
+	}
+	return text
 }
 
 // failureOf describes the last attempt of a delivery.

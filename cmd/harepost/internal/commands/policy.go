@@ -24,12 +24,12 @@ type PolicyCmd struct {
 // policyFlags holds the flags of a retry policy. They have no defaults, because a value that a send
 // states overrides the account's.
 type policyFlags struct {
-	MaxAttempts  int           `name:"max-attempts" placeholder:"N" help:"Maximum number of attempts, 1 to 25. Server's default: 25, but 5 in a queue, with --on-failure skip, with --wait and for a schedule."`
+	MaxAttempts  int           `name:"max-attempts" placeholder:"N" help:"Maximum number of attempts, 1 to 25. A number counts exactly. Server's default: 25, but 5 that may have done the work. In a queue, with --on-failure skip and for a schedule: 5, and more while the receiver is unavailable. With --wait: 5."`
 	Backoff      string        `name:"backoff" enum:",exponential,fixed" default:"" placeholder:"WORD" help:"Retry backoff: exponential or fixed. Server's default: exponential."`
 	BaseDelay    time.Duration `name:"base-delay" placeholder:"DURATION" help:"First retry delay. Server's default: 1s."`
 	MaxDelay     time.Duration `name:"max-delay" placeholder:"DURATION" help:"Longest retry delay. Server's default: 1h."`
 	Jitter       string        `name:"jitter" enum:",full,none" default:"" placeholder:"WORD" help:"Randomization of retry delays: full or none. Server's default: full."`
-	TryTimeout   time.Duration `name:"attempt-timeout" placeholder:"DURATION" help:"Timeout for each attempt, up to 30s, 15m for a schedule, or the server's --max-timeout. Default: 10s; for a new schedule 15m, or its interval."`
+	TryTimeout   time.Duration `name:"attempt-timeout" placeholder:"DURATION" help:"Timeout for each attempt, up to 30s or the server's --max-timeout; a schedule's own may be 15m. Default: 30s, and 15m once a 2xx streams. A new schedule gets 15m or its interval, unless the account's policy names a timeout."`
 	NoRetryAfter bool          `name:"ignore-retry-after" xor:"retry-after" help:"Ignore the target's Retry-After header when scheduling retries."`
 	RetryAfter   bool          `name:"respect-retry-after" xor:"retry-after" help:"Respect Retry-After, even if the account's policy ignores it."`
 	RetryOn      []int         `name:"retry-on" xor:"retry-on" placeholder:"STATUS" help:"4xx statuses to retry besides 408 and 429, such as 409,423. They replace the account's."`
@@ -105,7 +105,8 @@ func printPolicy(sh *terminal.Shell, p client.DefaultPolicy) {
 	millis := func(n int64) time.Duration { return time.Duration(n) * time.Millisecond }
 	fmt.Fprintln(sh.Out, paint.Bold("The "+terminal.Printable(p.Source)+"'s default policy"))
 	if p.AttemptsSource == "server" {
-		line("max attempts", fmt.Sprintf("%d, but %d in a queue, with on_failure skip and for a schedule", p.MaxAttempts, delivery.BriefAttempts))
+		line("max attempts", fmt.Sprintf("%d, but %d that may have done the work", p.MaxAttempts, delivery.BriefAttempts))
+		line("", fmt.Sprintf("in a queue, with on_failure skip and for a schedule: %d, and more while the receiver is unavailable", delivery.BriefAttempts))
 	} else {
 		line("max attempts", p.MaxAttempts)
 	}
@@ -113,7 +114,11 @@ func printPolicy(sh *terminal.Shell, p client.DefaultPolicy) {
 	line("base delay", millis(p.BaseDelayMS))
 	line("max delay", millis(p.MaxDelayMS))
 	line("jitter", p.Jitter)
-	line("attempt timeout", millis(p.TimeoutMS))
+	if p.TimeoutSource == "server" {
+		line("attempt timeout", fmt.Sprintf("%s, but longer once a 2xx streams, and for a schedule", millis(p.TimeoutMS)))
+	} else {
+		line("attempt timeout", millis(p.TimeoutMS))
+	}
 	if p.RespectRetryAfter != nil && !*p.RespectRetryAfter {
 		line("retry after", "ignored")
 	}

@@ -49,6 +49,7 @@ type StatusReport struct {
 	Verdict    condition.Severity `json:"verdict"`
 	Conditions []json.RawMessage  `json:"conditions"` // as the server has listed them
 
+	Disk    *statusDisk    `json:"disk,omitempty"`    // only for the operator
 	Backups *statusBackups `json:"backups,omitempty"` // nil unless the server schedules them
 	Restore *statusRestore `json:"restore,omitempty"` // nil unless the data was restored
 }
@@ -183,6 +184,10 @@ func (s *survey) printRows(w io.Writer) {
 			scope = "in all accounts"
 		}
 		row("last 24 hours", count(d.Accepted, "accepted"), count(d.Delivered, "delivered"), count(d.Failed, "failed"), count(d.Pending, "pending"), scope)
+	}
+	if s.Disk != nil {
+		row("data", s.Disk.facts()...)
+		row("growth", s.Disk.growthFacts(s.now)...)
 	}
 	if s.Restore != nil {
 		row("restored", s.Restore.facts(s.now)...)

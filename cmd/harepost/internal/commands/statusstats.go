@@ -14,6 +14,48 @@ type statusDay struct {
 	Pending   int64  `json:"pending"`
 }
 
+// statusDisk is the part of GET /v1/stats about the leader's disk.
+type statusDisk struct {
+	DataBytes  int64  `json:"data_bytes"`
+	LimitBytes *int64 `json:"limit_bytes"`
+	FreeBytes  *int64 `json:"free_bytes"`
+	Forecast   *struct {
+		MeasuredSeconds int64      `json:"measured_seconds"`
+		BytesPerDay     int64      `json:"bytes_per_day"`
+		LevelBytes      int64      `json:"level_bytes"`
+		FullAt          *time.Time `json:"full_at"`
+	} `json:"forecast,omitempty"`
+}
+
+// facts returns the parts of the report's row.
+func (d *statusDisk) facts() []string {
+	facts := []string{terminal.BytesText(d.DataBytes)}
+	if d.LimitBytes != nil {
+		facts = append(facts, "limited to "+terminal.BytesText(*d.LimitBytes))
+	}
+	if d.FreeBytes != nil {
+		facts = append(facts, terminal.BytesText(*d.FreeBytes)+" free on the disk")
+	}
+	return facts
+}
+
+// growthFacts returns the parts of the forecast's row.
+func (d *statusDisk) growthFacts(now time.Time) []string {
+	f := d.Forecast
+	if f == nil {
+		return []string{"not measured yet"}
+	}
+	measured := " in the last " + terminal.ShortDuration(time.Duration(f.MeasuredSeconds)*time.Second)
+	if f.BytesPerDay == 0 && f.FullAt == nil {
+		return []string{"none" + measured}
+	}
+	result := "which fits"
+	if f.FullAt != nil {
+		result = "but the disk would be full at " + terminal.MomentText(f.FullAt, now)
+	}
+	return []string{terminal.BytesText(f.BytesPerDay) + " a day" + measured, "levels off at " + terminal.BytesText(f.LevelBytes), result}
+}
+
 // statusBackups is the part of GET /v1/stats about scheduled backups.
 type statusBackups struct {
 	Target string `json:"target"`
@@ -77,18 +119,19 @@ func (b *statusBackups) facts(now time.Time) []string {
 	return []string{last, place, next}
 }
 
-// readStats reads the last day and, for the operator, the last backup.
+// readStats reads the last day and, for the operator, the disk and the last backup.
 func (s *survey) readStats() error {
 	var stats struct {
 		Pending int64
 		Totals  statusDay
+		Disk    *statusDisk
 		Backups *statusBackups
 		Restore *statusRestore
 	}
 	if err := s.api.Get(s.ctx, "/v1/stats", &stats); err != nil {
 		return err
 	}
-	s.LastDay, s.Backups, s.Restore = &stats.Totals, stats.Backups, stats.Restore
+	s.LastDay, s.Disk, s.Backups, s.Restore = &stats.Totals, stats.Disk, stats.Backups, stats.Restore
 	s.LastDay.AccountID, s.LastDay.Pending = s.accountID, stats.Pending
 	return nil
 }

@@ -18,7 +18,7 @@ import (
 func cleanerOf(f *kong.Flag) func(string) (string, error) {
 	switch {
 	case f.Target.CanInt() && strings.Contains(f.Name, "bytes"):
-		return plainSize
+		return PlainSize
 	case f.Target.Type() == reflect.TypeFor[[]int]() && f.PlaceHolder == "BYTES":
 		return plainSizes
 	case f.Target.CanInt(), f.Target.CanUint(), f.Target.CanFloat(), f.Enum != "":
@@ -44,8 +44,8 @@ func checkBare(f *kong.Flag, text string) error {
 // inBrackets matches a link of Slack or Markdown, but no IPv6 address.
 var inBrackets = regexp.MustCompile(`^<|^\[.*\]\(`)
 
-// plainSize converts a size with a unit to a number of bytes.
-func plainSize(text string) (string, error) {
+// PlainSize converts a size with a unit to a number of bytes.
+func PlainSize(text string) (string, error) {
 	if _, err := strconv.ParseInt(text, 0, 64); err == nil {
 		return text, nil
 	}
@@ -60,7 +60,7 @@ func plainSizes(text string) (_ string, err error) {
 	sizes := strings.Split(text, ",")
 	for i := 0; i < len(sizes) && err == nil; i++ {
 		if sizes[i] != "" {
-			sizes[i], err = plainSize(sizes[i])
+			sizes[i], err = PlainSize(sizes[i])
 		}
 	}
 	return strings.Join(sizes, ","), err

@@ -200,9 +200,6 @@ func (c *Cmd) checkListen() error {
 	return err
 }
 
-// MinDataBytes is the smallest --max-data-bytes.
-const MinDataBytes = 64 << 20
-
 // Hard limits of the storage format. A batch is one log entry, which is limited to 32 MiB. A record
 // holds 256 labels and 1,024 headers, one of which the server may add.
 const (
@@ -287,8 +284,8 @@ func (c *Cmd) checkNumbers() (mistakes []error) {
 		"--retention-dead must be at least 1s (0 is until a replay or a purge), not %s", c.RetentionDead)
 	refuseIf(c.RetentionPayload < 0,
 		"--retention-payload must not be negative (0 is as long as the delivery), not %s", c.RetentionPayload)
-	refuseIf(c.MaxDataBytes != 0 && c.MaxDataBytes < MinDataBytes,
-		"--max-data-bytes must be 0 (no limit) or at least %d (the log needs that much), not %d", MinDataBytes, c.MaxDataBytes)
+	refuseIf(c.MaxDataBytes.bytes != 0 && c.MaxDataBytes.bytes < engine.MinDataBytes,
+		"--max-data-bytes must be 0 (no limit), a share such as 70%%, or at least %dMiB (the log needs that much), not %s", engine.MinDataBytes>>20, c.MaxDataBytes)
 	refuseIf(c.MaxSends < 0, "--max-concurrent-sends must not be negative (0 selects the default), not %d", c.MaxSends)
 	refuseIf(c.RateLimit < 0, "--rate-limit must not be negative (0 is no limit), not %d", c.RateLimit)
 	refuseIf(c.BreakerFailures < 0, "--breaker-failures must not be negative (0 is never), not %d", c.BreakerFailures)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/harepost/harepost/bench/harness"
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
+	"github.com/harepost/harepost/engine"
 )
 
 // The test reads the settings directly, because some take an hour to have a visible effect.
@@ -19,7 +20,7 @@ func TestFlagsReachTheirOwnSettings(t *testing.T) {
 		"--max-payload-bytes-in-flight", "77", "--duplicate-filter-bytes", "78",
 		"--max-request-bytes", "5", "--max-connections", "6", "--max-url-chars", "7", "--max-headers", "8", "--max-header-bytes", "9",
 		"--max-metadata-bytes", "10", "--idempotency-window", "11s", "--retention-finished", "12s", "--retention-dead", "13s", "--retention-audit", "21s",
-		"--retention-payload", "14s", "--max-data-bytes", fmt.Sprint(MinDataBytes+15), "--max-idempotency-key-chars", "16",
+		"--retention-payload", "14s", "--max-data-bytes", fmt.Sprint(engine.MinDataBytes+15), "--max-idempotency-key-chars", "16",
 		"--idle-timeout", "17s", "--max-connections-per-address", "18", "--max-response-bytes-in-flight", "19")
 	srv := &Server{memory: new(memoryWatcher), cfg: Config{Cmd: *c}}
 	e, a := srv.engineOptions(), srv.apiOptions()
@@ -49,7 +50,7 @@ func TestFlagsReachTheirOwnSettings(t *testing.T) {
 	f("RetainDead", e.RetainDead, 13*time.Second)
 	f("RetainPayload", e.RetainPayload, 14*time.Second)
 	f("IdempotencyKeyChars", a.IdempotencyKeyChars, 16)
-	f("MaxDataBytes", e.MaxDataBytes, int64(MinDataBytes+15))
+	f("MaxDataBytes", e.MaxDataBytes, int64(engine.MinDataBytes+15))
 }
 
 // The engine reports every failure of its storage by the same callback.

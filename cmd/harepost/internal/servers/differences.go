@@ -304,18 +304,10 @@ func rateLimitText(perMinute *int) string {
 
 // comparePolicy writes the values of the first server's policy, so the second server keeps a policy of its own.
 func (p *accountPlan) comparePolicy(want, has client.DefaultPolicy) {
-	type written struct {
-		client.Policy
-		AttemptsSource string `json:"attempts_source,omitempty"`
-	}
-	values := written{Policy: want.Policy}
-	if has.AttemptsSource != "" { // release 0.10.0 lacks the field, and its policies always name their attempts
-		values.AttemptsSource = cmp.Or(want.AttemptsSource, "account")
-	}
-	changes := describeChanges(written{has.Policy, has.AttemptsSource}, values)
+	changes := describeChanges(has.Policy, want.Policy)
 	if changes != "" && (want.Source == "account" || has.Source == "account") {
 		p.write(true, "default policy", changes, func(ctx context.Context, a *account) error {
-			return a.Call(ctx, http.MethodPatch, remote.At("/v1/default-policy"), values, nil)
+			return a.Call(ctx, http.MethodPatch, remote.At("/v1/default-policy"), want.Policy, nil)
 		})
 	}
 }

@@ -13,7 +13,7 @@ import (
 )
 
 // number is the version of this source: the first heading of CHANGELOG.md.
-const number = "0.11.0"
+const number = "0.12.0"
 
 // archivedCommit is replaced with the commit by `git archive`; see .gitattributes.
 const archivedCommit = "$Format:%H$"

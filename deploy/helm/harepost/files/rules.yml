@@ -24,7 +24,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: >-
-            The disk of {{ $labels.instance }} is nearly full, or its data is near --max-data-bytes
+            The disk of {{ $labels.instance }} is nearly full, or --max-data-bytes is too low for its data
           runbook_url: https://github.com/harepost/harepost/blob/main/docs/alerts.md#harepostdatanearlimit
       - alert: HarepostStateDamaged
         expr: harepost_conditions{kind="state_damaged"} > 0

@@ -182,7 +182,7 @@ func (r *Reporter) lastingStreak(f *stats.FailingLane, hasPending, isPaced bool,
 	}
 	if s := &f.Whole; isActive && s.First != 0 && isCurrent(s) {
 		whole = r.Judge(f.Lane, Failures{
-			First: time.UnixMilli(s.First), Last: time.UnixMilli(s.Last), LastSuccess: time.UnixMilli(f.LastSuccess),
+			First: time.UnixMilli(s.Began()), Last: time.UnixMilli(s.Last), LastSuccess: time.UnixMilli(f.LastSuccess),
 			HTTPStatus: s.HTTPStatus, AreFinal: s.RetryAt == 0,
 		}, now)
 	}

@@ -172,7 +172,7 @@ func (s *lateScan) judge(l state.Lane, t *tally, w *lateWatch, explained map[lan
 	tried, untried := s.confirm(&t.tried, &v, now), s.confirm(&t.untried, &v, now)
 	isFailing := tried.count > 0 && now.Sub(s.watchedSince) >= countingTime && !tried.areExplainedByChance(&v, now)
 	isBackedUp := untried.count > 0 && (w.trend.keepsGrowing() || w.trend.hasNotShrunk() && !untried.oldest.isAtLimit(&v, now))
-	hangs := w.noteFlight(&untried, now)
+	hangs := w.noteFlight(&untried, now) && now.Sub(w.flightSince) >= s.timeLimit(untried.inFlight.row, &t.owner)+trendTime
 	if isFailing {
 		w.failingAt = now
 	}
@@ -209,12 +209,20 @@ func chooseExample(tried, untried *findings, hangs bool) *finding {
 	return nil
 }
 
-// noteFlight reports whether an attempt has been in flight for trendTime beyond its timeout.
-func (w *lateWatch) noteFlight(f *findings, now time.Time) (hangs bool) {
+// noteFlight follows the oldest late attempt that is in flight, and reports whether there is one.
+func (w *lateWatch) noteFlight(f *findings, now time.Time) bool {
 	if f.inFlight.Position != w.flight {
 		w.flight, w.flightSince = f.inFlight.Position, now
 	}
-	return w.flight != state.Position{} && now.Sub(w.flightSince) >= f.inFlight.row.Timeout+trendTime
+	return w.flight != state.Position{}
+}
+
+// timeLimit returns how long an attempt of a delivery may take, including a stream.
+func (r *Reporter) timeLimit(d *pendingRow, owner *laneOwner) time.Duration {
+	if d.record.MayStreamLong() && !owner.isCustomer {
+		return max(d.Timeout, r.sources.MaxStreamTime)
+	}
+	return d.Timeout
 }
 
 // areExplainedByChance reports whether a lane's random failures explain its late deliveries.

@@ -3,9 +3,11 @@ package destinations
 import (
 	"fmt"
 	"math"
+	"time"
 
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/internal/views/stats"
+	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/internal/condition"
 	"github.com/harepost/harepost/scheduler"
 )
@@ -23,11 +25,11 @@ func (r *Reporter) reportStuck(s *condition.Survey, f *stats.FailingLane, v *sch
 		}
 		s.Examined(1)
 		d, err := r.readPending(f.Lane, streak.Delivery)
-		if err != nil || len(d.failures()) < delivery.BriefAttempts { // it was canceled, or replayed since
+		if err != nil || !r.hasFailedOften(&d, f.Lane, v) { // it may have been canceled, or replayed since
 			continue
 		}
 		since := d.failures()[0].StartedAt
-		isAlone := streak.Isolated && !isRandom(v, len(d.failures()))
+		isAlone := streak.Isolated && !isRandom(v, len(d.failures()), v.Failures, v.Successes)
 		blocks := streak.IsOrdered && (isAlone || d.UpdatedAt.Sub(since) >= passingFailure)
 		if streak.Isolated || blocks && d.LastStatus != 0 {
 			stuck = append(stuck, d.ID)
@@ -51,8 +53,26 @@ func (r *Reporter) reportStuck(s *condition.Survey, f *stats.FailingLane, v *sch
 	return stuck
 }
 
-// isRandom reports whether a lane fails so often that chance would make a delivery fail n times in a row.
-func isRandom(v *scheduler.LaneView, n int) bool {
-	share := min(float64(max(v.Failures-n, 0))/float64(max(v.Successes+v.Failures, 1)), maxRandomShare)
-	return math.Pow(share, float64(n))*v.Throughput*chanceHorizon.Seconds() >= 1
+// hasFailedOften reports whether a send has had five failures, or has kept failing after it may have done its
+// work. Such a send is retried so seldom that five failures would take over an hour. Two can be chance even
+// if the last minute has had no other, so they are compared with the receiver's day.
+func (r *Reporter) hasFailedOften(d *pendingRow, l state.Lane, v *scheduler.LaneView) bool {
+	failures := d.failures()
+	switch n := len(failures); {
+	case n >= delivery.BriefAttempts:
+		return true
+	case d.row.Tally(failures).Worked < 2 || d.UpdatedAt.Sub(failures[0].StartedAt) < passingFailure:
+		return false
+	case n >= minFailures:
+		return true
+	}
+	day := r.sources.Stats.ReceiverPeriod(stats.OfDestination(l.Account, l.Destination), 24*time.Hour).Totals
+	return !isRandom(v, len(failures), int(day.FailedAttempts), int(day.Delivered))
+}
+
+// isRandom reports whether chance would make a delivery fail n times in a row, at a lane with these results.
+// The failed retries of other deliveries lengthen that row, because each delivery may be retried only seldom.
+func isRandom(v *scheduler.LaneView, n, failures, successes int) bool {
+	share := min(float64(max(failures-n, 0))/float64(max(successes+failures, 1)), maxRandomShare)
+	return math.Pow(share, float64(max(n, 1+v.FailedRetries)))*v.Throughput*chanceHorizon.Seconds() >= 1
 }

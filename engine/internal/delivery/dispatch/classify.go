@@ -3,9 +3,11 @@ package dispatch
 import (
 	"net/http"
 	"strings"
+	"time"
 
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/internal/delivery/transform"
+	"github.com/harepost/harepost/engine/internal/stored/protocol"
 	"github.com/harepost/harepost/internal/phrase"
 	"github.com/harepost/harepost/scheduler"
 	"github.com/harepost/harepost/transport"
@@ -19,6 +21,9 @@ func (w *attempter) classify(made *delivery.Attempt) {
 	made.StartedAt, made.CreatedAt, made.Latency = res.Started, o.Core.Now(), res.Latency
 	made.Timing, made.Confidential = delivery.Timing(res.Timing), w.script.confidential
 	made.ResponseBody, made.BodyTruncated, made.ResponseHeaders = res.Body, res.BodyTruncated, res.Headers
+	if !rec.OfMessage() && o.Core.State().Protocol() >= protocol.Release0_12 {
+		made.Failure = failureKinds[res.Failure]
+	}
 	if res.Code == transport.CodeAddressBlocked {
 		made.Error = o.Refusals.explain(rec, target, res)
 		if w.script.moved && w.request.Restricted && !o.Catalog.IsRestricted(w.route.app, w.route.endpoint) {
@@ -32,7 +37,8 @@ func (w *attempter) classify(made *delivery.Attempt) {
 		made.Error = o.Refusals.explainService(rec, res, w.route.app != nil && w.route.app.IsCustomer())
 	}
 	if w.usedUpTimeout() {
-		made.Error += " of " + strings.Replace(phrase.Duration(w.request.Timeout), ".0 ", " ", 1) + "; " + w.timeoutAdvice()
+		timeout, advice := w.timeoutAdvice()
+		made.Error += " of " + strings.Replace(phrase.Duration(timeout), ".0 ", " ", 1) + "; " + advice
 	}
 	for _, addr := range res.Tried {
 		if _, isLiteral := transport.ParseLiteral(target.Host); !isLiteral { // otherwise the URL shows it
@@ -82,15 +88,18 @@ func (w *attempter) usedUpTimeout() bool {
 	return res.TimedOut && (res.Connected || res.Latency >= timeout-timeout/10)
 }
 
-// timeoutAdvice says what to do after usedUpTimeout. More time rarely helps a connect.
-func (w *attempter) timeoutAdvice() string {
-	if len(w.result.Tried) > 0 {
-		return "check that the receiver's machine is running, and that no firewall drops the connection"
+// timeoutAdvice returns the timeout after usedUpTimeout, and what to do. More time rarely helps a connect.
+func (w *attempter) timeoutAdvice() (timeout time.Duration, advice string) {
+	req, app := &w.request, w.route.app
+	switch {
+	case w.result.StreamBroken && req.StreamTimeout > req.Timeout:
+		return req.StreamTimeout, "let the receiver end its response sooner"
+	case len(w.result.Tried) > 0:
+		return req.Timeout, "check that the receiver's machine is running, and that no firewall drops the connection"
+	case app != nil && !app.IsCustomer():
+		return req.Timeout, "finish the response before doing slow work, or have the operator raise --svix-timeout"
 	}
-	if app := w.route.app; app != nil && !app.IsCustomer() {
-		return "finish the response before doing slow work, or have the operator raise --svix-timeout"
-	}
-	return w.profile.RaiseTimeout(&w.record)
+	return req.Timeout, w.profile.RaiseTimeout(&w.record)
 }
 
 // verdict converts the result of an attempt into feedback about its destination.
@@ -126,4 +135,10 @@ var outcomes = [...]delivery.Outcome{
 	transport.Delivered: delivery.OutcomeDelivered,
 	transport.Failed:    delivery.OutcomeFailed,
 	transport.Rejected:  delivery.OutcomeRejected,
+}
+
+var failureKinds = [...]delivery.Failure{
+	transport.OtherFailure:  delivery.OtherFailure,
+	transport.Unavailable:   delivery.Unavailable,
+	transport.MayHaveWorked: delivery.MayHaveWorked,
 }

@@ -1,6 +1,8 @@
 package dispatch
 
 import (
+	"time"
+
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/internal/core"
@@ -42,6 +44,9 @@ type Options struct {
 
 	// Trusted reports whether an account's sends may have credentials in their headers.
 	Trusted func(account.ID) bool
+
+	// MaxStreamTime is the timeout of a stream, unless its send has named one.
+	MaxStreamTime time.Duration
 
 	Schedule  Schedule // of messages
 	Scheduler scheduler.Options

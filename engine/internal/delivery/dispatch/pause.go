@@ -21,18 +21,14 @@ const (
 	shortPauseWarning = "the receiver has asked for a short pause, so this attempt does not count toward the retry schedule"
 )
 
-// countShortPauses returns how many attempts of a message have ended in a short pause since its last replay.
-func countShortPauses(row *delivery.Row) (n int, err error) {
-	if row.Count == row.Base {
-		return 0, nil
-	}
-	attempts, err := row.DecodeAttempts()
+// countShortPauses returns how many attempts of a message after the attempt base have ended in a short pause.
+func countShortPauses(attempts []delivery.Attempt, base int) (n int) {
 	for _, a := range attempts {
-		if a.Number > row.Base && slices.Contains(a.Warnings, shortPauseWarning) {
+		if a.Number > base && slices.Contains(a.Warnings, shortPauseWarning) {
 			n++
 		}
 	}
-	return n, err
+	return n
 }
 
 // takesShortPause reports whether the current attempt is repeated after its Retry-After. A nearly full

@@ -16,7 +16,7 @@ import (
 type retryPolicy interface {
 	// next returns delivery.Retrying with the time of the next attempt, or a final status. failures
 	// includes the attempt that has just ended.
-	next(p *delivery.Policy, failures int, res *transport.Result, ended time.Time) (time.Time, delivery.Status)
+	next(p delivery.Policy, failures int, res *transport.Result, ended time.Time) (time.Time, delivery.Status)
 
 	// limitPause returns how long a Retry-After may pause the destination. The delivery's own retry
 	// is due after delay, which is negative if there is none.
@@ -26,7 +26,7 @@ type retryPolicy interface {
 // backoff is the retry policy of sends. Each send has its own parameters.
 type backoff struct{}
 
-func (backoff) next(p *delivery.Policy, failures int, res *transport.Result, ended time.Time) (time.Time, delivery.Status) {
+func (backoff) next(p delivery.Policy, failures int, res *transport.Result, ended time.Time) (time.Time, delivery.Status) {
 	b := scheduler.Backoff{BaseDelay: p.BaseDelay, MaxDelay: p.MaxDelay, RespectRetryAfter: p.RespectRetryAfter}
 	if p.Backoff == delivery.Fixed {
 		b.Growth = scheduler.Fixed
@@ -52,7 +52,7 @@ func formulaOf(rec *delivery.Record) formula {
 	return formula{cmp.Or(rec.RetryDelay, p.RetryDelay), p.TrustsRetryAfter}
 }
 
-func (f *formula) next(p *delivery.Policy, failures int, res *transport.Result, ended time.Time) (time.Time, delivery.Status) {
+func (f *formula) next(p delivery.Policy, failures int, res *transport.Result, ended time.Time) (time.Time, delivery.Status) {
 	delay := retrydelay.Delay(f.expression, failures-1)
 	asked := res.RetryAfter + time.Millisecond - 1 // rounded up below
 	switch {
@@ -77,7 +77,7 @@ const (
 
 // A message keeps the number of attempts that it was accepted with. If the schedule has grown since,
 // it takes the last delays, because the first could use up its attempts within seconds.
-func (s *Schedule) next(p *delivery.Policy, failures int, res *transport.Result, ended time.Time) (time.Time, delivery.Status) {
+func (s *Schedule) next(p delivery.Policy, failures int, res *transport.Result, ended time.Time) (time.Time, delivery.Status) {
 	delays := *s
 	if own := p.MaxAttempts - 1; own > 0 && own < len(delays) {
 		delays = delays[len(delays)-own:]

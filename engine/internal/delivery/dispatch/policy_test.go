@@ -21,7 +21,7 @@ func TestBackoffFollowsRetryAfterOnlyIfPolicyRespectsIt(t *testing.T) {
 		"not respected":            {delivery.Policy{Jitter: delivery.NoJitter}, time.Minute},
 	} {
 		c.policy.BaseDelay, c.policy.MaxDelay = time.Minute, time.Hour
-		due, _ := backoff{}.next(&c.policy, 1, &res, ended)
+		due, _ := backoff{}.next(c.policy, 1, &res, ended)
 		if got := due.Sub(ended); got != c.want {
 			t.Errorf("%s: the retry is due after %s, want %s", name, got, c.want)
 		}
@@ -33,7 +33,7 @@ func TestBackoffWithFullJitterDrawsEachDelay(t *testing.T) {
 	policy := delivery.Policy{Jitter: delivery.FullJitter, BaseDelay: time.Minute, MaxDelay: time.Hour}
 	shortest, longest := time.Hour, time.Duration(0)
 	for range 200 {
-		due, _ := backoff{}.next(&policy, 1, &transport.Result{}, ended)
+		due, _ := backoff{}.next(policy, 1, &transport.Result{}, ended)
 		shortest, longest = min(shortest, due.Sub(ended)), max(longest, due.Sub(ended))
 	}
 	// A uniform distribution fails this check with a probability below 1e-24.
@@ -92,7 +92,7 @@ func TestFormulaDelay(t *testing.T) {
 		rec.QStash.Enabled, rec.Policy.RespectRetryAfter, rec.RetryDelay = true, c.respects, c.expression
 		f := formulaOf(&rec)
 		ended := time.UnixMilli(1 << 40)
-		if due, _ := f.next(&rec.Policy, c.failures, &c.result, ended); due.Sub(ended) != c.want {
+		if due, _ := f.next(rec.Policy, c.failures, &c.result, ended); due.Sub(ended) != c.want {
 			t.Errorf("%q after %d failures: %s, want %s", c.expression, c.failures, due.Sub(ended), c.want)
 		}
 	}
@@ -114,7 +114,7 @@ func TestShortRetryAfterDecidesLateRetriesOnlyOfQStashMessages(t *testing.T) {
 	} {
 		for failures, want := range map[int]time.Duration{4: c.afterFour, 5: c.afterFive} {
 			ended := time.UnixMilli(1 << 40)
-			due, _ := c.next(&policy, failures, &transport.Result{RetryAfter: asked, HasRetryAfter: true}, ended)
+			due, _ := c.next(policy, failures, &transport.Result{RetryAfter: asked, HasRetryAfter: true}, ended)
 			if got := due.Sub(ended); (got - want).Abs() > want/5 { // a message has jitter
 				t.Errorf("%s, after %d failures: the delay is %s, want %s", name, failures, got, want)
 			}
@@ -129,7 +129,7 @@ func TestWaitingMessageTakesTheLastDelaysOfALongerSchedule(t *testing.T) {
 	longer := Schedule{time.Second, 2 * time.Second, 5 * time.Second, time.Minute, time.Hour, 10 * time.Hour}
 	accepted, now := delivery.Policy{MaxAttempts: 4}, time.Now() // under 5s,1h,10h
 	for failures, want := range map[int]time.Duration{1: time.Minute, 2: time.Hour, 3: 10 * time.Hour} {
-		due, status := longer.next(&accepted, failures, &transport.Result{}, now)
+		due, status := longer.next(accepted, failures, &transport.Result{}, now)
 		if got := due.Sub(now); status != delivery.Retrying || (got-want).Abs() > want/5 {
 			t.Errorf("after %d failures it is %s for %s, want about %s", failures, status, got, want)
 		}

@@ -31,6 +31,7 @@ type Monitor struct {
 	short    atomic.Bool  // sends are refused
 	spare    atomic.Int64 // free bytes beyond both reserves at the last check; MaxInt64: unknown
 	accepted atomic.Int64 // bytes of sends since the last check
+	events   atomic.Int64 // bytes of operator events since sends are refused
 
 	reserve int64 // the fixed part
 
@@ -55,6 +56,9 @@ const (
 
 	// ResponseBytes is how much of the response to a message is stored while the disk is full.
 	ResponseBytes = 128
+
+	// maxEventBytes is how much of the reserve the operator's events may use, which is about 500 of them.
+	maxEventBytes = 512 << 10
 
 	// WriteFactor estimates the disk space used per accepted byte until the next check: one byte
 	// each in the log, the state and the reserve for the backlog.
@@ -86,6 +90,15 @@ func (m *Monitor) IsShort() bool {
 	return m.short.Load() || m.spare.Load() < WriteFactor*m.accepted.Load()
 }
 
+// AdmitEvent reports whether an operator event is accepted although sends are refused, and counts it.
+func (m *Monitor) AdmitEvent(bytes int) bool {
+	if m.core.Log.NoSpace() != nil || m.events.Load() >= maxEventBytes {
+		return false
+	}
+	m.events.Add(int64(bytes))
+	return true
+}
+
 // measure returns an error if too little of the disk is free. Once sends are refused, a
 // quarter of the fixed reserve must be free in addition, so that the result does not flap.
 func (m *Monitor) measure(st *state.State) error {
@@ -96,11 +109,7 @@ func (m *Monitor) measure(st *state.State) error {
 	free := int64(min(usage.AvailBytes, math.MaxInt64))
 	accepted := m.accepted.Load()
 	m.updateBacklog(st, free, accepted)
-	each := int64(finishBytes)
-	if st.Records().Used() {
-		each += historyBytes
-	}
-	forPending := m.backlog + m.backlog/4 + each*st.Pending()
+	forPending := reserveFor(st, m.backlog)
 	want := m.reserve + forPending
 	m.spare.Store(free - want)
 	m.accepted.Add(-accepted)
@@ -112,6 +121,15 @@ func (m *Monitor) measure(st *state.State) error {
 			free, want, forPending, syscall.ENOSPC)
 	}
 	return nil
+}
+
+// reserveFor returns how many bytes are kept free for the pending deliveries, which take backlogBytes.
+func reserveFor(st *state.State, backlogBytes int64) int64 {
+	each := int64(finishBytes)
+	if st.Records().Used() {
+		each += historyBytes
+	}
+	return backlogBytes + backlogBytes/4 + each*st.Pending()
 }
 
 // updateBacklog sets m.backlog to the backlog's size on disk, or to an upper bound.
@@ -149,6 +167,7 @@ func (m *Monitor) Check(st *state.State) error {
 	}
 	m.logged = err != nil
 	if err == nil {
+		m.events.Store(0)
 		return nil
 	}
 	m.compactor.requestPending()

@@ -11,7 +11,6 @@ import (
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/stored/inorder"
-	"github.com/harepost/harepost/engine/internal/stored/protocol"
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/internal/audit"
 )
@@ -66,7 +65,7 @@ func (s *Service) Skip(ctx context.Context, a account.ID, ep *fanout.Endpoint, m
 		}
 		return err
 	}
-	o.release.Skip = s.opts.Core.TryProtocol(protocol.Release0_11) // so that a catch-up leaves the message out
+	o.release.Skip = true // so that a catch-up leaves the message out
 	e := audit.New(a, audit.MessageSkipped, id, "")
 	e.App, o.release.At = fanout.AppPrefix.Format(ep.App), s.opts.Core.Timestamp().UnixMilli()
 	e.Changes.Add("endpoint", "", fanout.EndpointPrefix.Format(ep.ID))

@@ -149,7 +149,7 @@ func (b *batch) advance(st *step) error {
 			return nil
 		}
 	}
-	st.request = &RunRequest{ScheduleID: st.id, Number: v.Made, PlannedAt: planned}
+	st.request = &RunRequest{ScheduleID: st.id, Number: v.Made, PlannedAt: planned, NextAt: v.NextAt}
 	st.request.Send, _, err = b.service.readSend(st.key, true)
 	return err
 }
@@ -277,7 +277,7 @@ func (s *Service) RunNow(ctx context.Context, a account.ID, id string) (made del
 				return err
 			}
 		}
-		st.request = &RunRequest{ScheduleID: id, Number: st.schedule.Made, PlannedAt: s.core.Timestamp()}
+		st.request = &RunRequest{ScheduleID: id, Number: st.schedule.Made, PlannedAt: s.core.Timestamp(), NextAt: st.schedule.NextAt}
 		if st.request.Send, _, err = s.readSend(st.key, true); err != nil {
 			return err
 		}

@@ -26,6 +26,7 @@ type RunRequest struct {
 	ScheduleID string
 	Number     int // of the runs that were made before
 	PlannedAt  time.Time
+	NextAt     time.Time // of the schedule's next run; zero if it has none
 	Send       Template
 
 	// Accepts has at least one command. The schedule is advanced by the last, so the intake must

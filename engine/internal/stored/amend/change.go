@@ -138,6 +138,7 @@ func (c *Change) setPolicy(rec *delivery.Record) error {
 			}
 			rec.RetryDelay = "" // the expression would override it
 		}
+		to.MarkNamed(delivery.PolicyField(name))
 		switch name {
 		case "max_attempts":
 			to.MaxAttempts = from.MaxAttempts

@@ -27,7 +27,6 @@ type Field struct {
 
 	Protocol int    // the first version that stores it in a job; 0 for all versions
 	Tag      uint64 // see codec.Coder.Optional; 0 for the fields of release 0.3.0, which have fixed places
-	hint     string // follows the name when an older node prevents the job
 
 	Implied bool          // the request gives it outside its filter, and it is never shown
 	Hidden  bool          // its value may be a secret, so the audit trail has only its name
@@ -51,8 +50,7 @@ var All = []Field{
 	{Name: "schedule_id", In: func(f *filter) any { return &f.ScheduleID }, Protocol: protocol.Release0_3},
 	{Name: "callback_of", In: func(f *filter) any { return &f.CallbackOf }, Protocol: protocol.Release0_3},
 	{Name: "key_id", In: func(f *filter) any { return (*account.KeyID)(&f.KeyID) }, Protocol: protocol.Release0_4, Tag: 1},
-	{Name: "as_of", In: func(f *filter) any { return &f.AsOf }, Protocol: protocol.Release0_11, Tag: 2, Implied: true,
-		hint: ", which confirming a bulk action adds and --yes omits"},
+	{Name: "as_of", In: func(f *filter) any { return &f.AsOf }, Protocol: protocol.Release0_11, Tag: 2, Implied: true},
 	{Name: "host", In: func(f *filter) any { return &f.Host }},
 	{Name: "destination", In: func(f *filter) any { return &f.Destination }, Protocol: protocol.Records},
 	{Name: "label", In: func(f *filter) any { return &f.Label }},
@@ -93,7 +91,7 @@ func (d *Field) Text(f *delivery.Filter) string {
 func Need(f *delivery.Filter) (need protocol.Need) {
 	for _, field := range All {
 		if field.IsSet(f) {
-			need.Raise(protocol.Need{Version: field.Protocol, Feature: "a job with " + field.Name + field.hint})
+			need.Raise(protocol.Need{Version: field.Protocol, Feature: "a job with " + field.Name})
 		}
 	}
 	return need

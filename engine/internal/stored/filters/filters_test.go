@@ -47,7 +47,7 @@ func TestNeedNamesTheNewestField(t *testing.T) {
 		{Host: "a", Cause: "b"}:  {Version: protocol.Records, Feature: "a job with cause"},
 		{Queue: "a", Cause: "b"}: {Version: protocol.Release0_3, Feature: "a job with queue"},
 		{Queue: "a", KeyID: 1}:   {Version: protocol.Release0_4, Feature: "a job with key_id"},
-		{AsOf: time.Unix(1, 0)}:  {Version: protocol.Release0_11, Feature: "a job with as_of, which confirming a bulk action adds and --yes omits"},
+		{AsOf: time.Unix(1, 0)}:  {Version: protocol.Release0_11, Feature: "a job with as_of"},
 	} {
 		if got := Need(&f); got != want {
 			t.Errorf("%+v needs %+v, want %+v", f, got, want)

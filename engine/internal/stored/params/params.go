@@ -25,6 +25,9 @@ type Params struct {
 	ScheduleID string    `json:"schedule_id,omitzero"`
 	PlannedAt  time.Time `json:"planned_at,omitzero"`
 
+	// NextRunAt is when the schedule's next run is due, for a run that names no number of attempts.
+	NextRunAt time.Time `json:"next_run_at,omitzero"`
+
 	// CallbackOf is the id of the delivery whose attempt this one reports.
 	CallbackOf string `json:"callback_of,omitzero"`
 
@@ -101,6 +104,9 @@ func fields(c *codec.Coder, p *Params) {
 	}
 	if c.Optional(9, protocol.Release0_4, "Upstash-Hide-Headers", p.QStash.HideHeaders) {
 		c.Bool(&p.QStash.HideHeaders)
+	}
+	if c.Optional(10, protocol.Release0_12, "retries until the next run", !p.NextRunAt.IsZero()) {
+		c.Time(&p.NextRunAt)
 	}
 }
 

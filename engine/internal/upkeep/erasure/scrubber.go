@@ -31,6 +31,10 @@ const (
 	// for the transfer of a backup, without counting as stalled.
 	maxAge = 20 * time.Hour
 
+	// copyAge is the age of erased data up to which a scrub does not begin during a backup. The backup
+	// keeps the files that the scrub replaces, which can double the data's size on disk.
+	copyAge = 16 * time.Hour
+
 	// shortInterval is the time between scrubs of the state that free space on a full disk.
 	shortInterval = 10 * time.Minute
 
@@ -208,6 +212,9 @@ func (s *Scrubber) scrubIfDue(plan *schedule) error {
 	switch {
 	case !s.noteErased():
 	case s.Age() >= plan.delay:
+		if err := s.opts.CheckCopies(s.core.State().Erased()); err != nil && s.Age() < copyAge {
+			return runner.Waiting(err)
+		}
 		plan.index = cmp.Or(plan.index, s.core.State().Erased())
 		if err := s.scrub(plan.index, AllFiles); err != nil {
 			return s.excuse(err, plan.index)

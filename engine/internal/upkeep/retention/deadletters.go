@@ -9,6 +9,7 @@ import (
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/internal/runner"
+	"github.com/harepost/harepost/engine/internal/stored/protocol"
 	"github.com/harepost/harepost/engine/job"
 	"github.com/harepost/harepost/engine/state"
 )
@@ -43,13 +44,18 @@ func (s *Service) purgeOfMessages(ctx context.Context, term uint64, st *state.St
 	for after := (delivery.ID{}); ; runner.Advanced(ctx) {
 		page, err := st.List(a, &f, after, command.MaxControlled)
 		c := command.Control{Kind: job.Purge, Account: a, At: s.core.Timestamp().UnixMilli()}
+		lost := command.Ended{Account: a}
 		for i := range page.Deliveries {
 			if d := &page.Deliveries[i]; !d.Message.ID.IsZero() && bytes.Compare(d.Message.ID[:], end[:]) < 0 {
-				c.IDs = append(c.IDs, d.ID)
+				c.IDs, lost.DeadUntil = append(c.IDs, d.ID), max(lost.DeadUntil, d.UpdatedAt.UnixMilli()+1)
 			}
 		}
 		if len(c.IDs) > 0 {
-			err = s.core.Propose(ctx, term, command.AppendControl(nil, &c))
+			cmds := [][]byte{command.AppendEnded(nil, &lost), command.AppendControl(nil, &c)}
+			if st.Protocol() < protocol.Release0_12 {
+				cmds = cmds[1:]
+			}
+			err = s.core.ProposeAll(ctx, term, cmds)
 		}
 		if after = page.Next; err != nil || after.IsZero() {
 			return err

@@ -27,20 +27,23 @@ type Quota struct {
 	window   time.Duration // for which an eventId outlives its message
 	max      int64         // 0 means no limit
 
-	full  atomic.Bool  // sends are refused
-	used  atomic.Int64 // bytes on disk at the last measurement
-	since atomic.Int64 // bytes accepted since then
+	full   atomic.Bool  // sends are refused
+	used   atomic.Int64 // bytes on disk at the last measurement
+	since  atomic.Int64 // bytes accepted since then
+	intake intake
 
 	space      atomic.Int64 // bytes that may be accepted until the next measurement
 	hasHistory atomic.Bool  // the last step dropped data, and had enough to remove the excess
+
+	deadDeletedAt atomic.Int64 // Unix milliseconds
 
 	mu   sync.Mutex    // held during a Check; guards the rest
 	wait time.Duration // until the next step
 	err  error         // of the last step
 }
 
-// trimPause is the time between steps, and trimUrgently the time above highWater.
-const trimPause, trimUrgently = 5 * time.Second, 2 * time.Second
+// trimPause is the time between steps.
+const trimPause = time.Second
 
 // NewQuota returns a Quota of maxBytes, or without a limit if that is 0. logBytes is the intended
 // maximum size of the log. An eventId stays in use for the window, even if its message is trimmed.
@@ -58,9 +61,10 @@ func (q *Quota) lowWater() int64  { return q.max - q.max/50 }
 
 // allowedWithHistory returns the size up to which sends are accepted while steps can remove the excess.
 // After a burst the data stays above highWater for some steps, also because pending deliveries move from
-// memory to the state before the log shrinks. An ordinary rate must pass meanwhile, and the burst must not.
-func (q *Quota) allowedWithHistory(used int64) int64 {
-	perMeasurement, ceiling := min(q.max/100, 1<<20), q.max+q.max/4
+// memory to the state before the log shrinks. So it does while a scrub slows the steps. The usual bytes of a
+// second must pass meanwhile, and the burst must not.
+func (q *Quota) allowedWithHistory(used, usual int64) int64 {
+	perMeasurement, ceiling := max(min(q.max/100, 1<<20), 2*usual), q.max+q.max/4
 	return min(max(used+perMeasurement, q.highWater()), ceiling)
 }
 
@@ -70,7 +74,7 @@ func (q *Quota) DataBytes(st *state.State) int64 { return q.core.Log.Bytes() + s
 // Task returns the task that trims the data. compacted counts the files that compactions create.
 func (q *Quota) Task(compacted func() uint64) runner.Task {
 	const every = time.Second
-	return runner.Task{Name: "data_limit", Every: every, Leader: true, Progress: compacted,
+	return runner.Task{Name: "data_limit", Every: every, Progress: compacted,
 		Step: runner.Reading(q.core, func(ctx context.Context, st *state.State) error { return q.Check(ctx, st, every) })}
 }
 
@@ -88,10 +92,10 @@ func (q *Quota) Measure(st *state.State) (used int64, tooLarge bool) {
 // admitAt decides how much is accepted until the next measurement.
 func (q *Quota) admitAt(used int64) {
 	allowed, hasHistory := q.highWater(), q.hasHistory.Load()
+	usual := q.intake.add(q.since.Swap(0), time.Now())
 	if hasHistory {
-		allowed = q.allowedWithHistory(used)
+		allowed = q.allowedWithHistory(used, usual)
 	}
-	q.since.Store(0)
 	q.space.Store(allowed - used)
 	q.used.Store(used)
 	if hasHistory || used <= q.lowWater() || used > allowed {
@@ -103,11 +107,7 @@ func (q *Quota) admitAt(used int64) {
 func (q *Quota) Check(ctx context.Context, st *state.State, elapsed time.Duration) error {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	used, tooLarge := q.Measure(st)
-	if used > q.highWater() {
-		q.wait = min(q.wait, trimUrgently)
-	}
-	if !tooLarge {
+	if _, tooLarge := q.Measure(st); !tooLarge {
 		q.wait, q.err = 0, nil
 	} else if q.wait -= elapsed; q.wait < 0 {
 		q.wait = trimPause
@@ -117,11 +117,11 @@ func (q *Quota) Check(ctx context.Context, st *state.State, elapsed time.Duratio
 }
 
 // step frees the space of what is dropped already, and trims only if that is not enough. Pebble alone
-// hardly compacts messages that were dropped between pending ones.
+// hardly compacts messages that were dropped between pending ones. A follower only frees what its leader drops.
 func (q *Quota) step(ctx context.Context, st *state.State) error {
 	notFreed := freeDropped(ctx, st)
 	used, tooLarge := q.Measure(st)
-	if !tooLarge {
+	if !tooLarge || !q.core.IsLeader() {
 		return notFreed
 	}
 	left, err := q.Trim(ctx, st, used)
@@ -154,6 +154,9 @@ func (q *Quota) IsFull() bool {
 
 // IsNear reports whether the data had three quarters of its limit at the last measurement.
 func (q *Quota) IsNear() bool { return q.max > 0 && q.used.Load() > q.max/4*3 }
+
+// DeadLettersDeletedAt returns when this process has last dropped dead letters because they were half of a history.
+func (q *Quota) DeadLettersDeletedAt() time.Time { return time.UnixMilli(q.deadDeletedAt.Load()) }
 
 // SetFull starts or stops refusing sends, and logs a change.
 func (q *Quota) SetFull(full bool, used int64) {

@@ -39,17 +39,21 @@ type Service struct {
 
 	released  state.OrderID // where ReleaseOrders resumes
 	releasing runner.Round
+
+	keys keyUpkeep
 }
 
 // New returns a Service.
 func New(c *core.Core, p Periods) *Service {
-	return &Service{core: c, periods: p, sweeping: make(chan struct{}, 1)}
+	return &Service{core: c, periods: p, sweeping: make(chan struct{}, 1), keys: keyUpkeep{wake: make(chan struct{}, 1), beginning: make(chan struct{}, 1)}}
 }
 
 // Tasks returns the background work of the service.
 func (s *Service) Tasks() []runner.Task {
 	return []runner.Task{
 		{Name: "retention", Every: Interval, Leader: true, Step: runner.Reading(s.core, s.DropExpired)},
+		{Name: "key_index", Every: Interval, Leader: true, Step: runner.Reading(s.core, s.DropKeyPeriods), Wake: s.keys.wake},
+		{Name: "key_index_sweep", Every: time.Hour, Leader: true, Step: s.DropGoneKeys},
 		{Name: "order_release", Every: Interval, Leader: true, Step: runner.Reading(s.core, s.ReleaseOrders)},
 		{Name: "account_sweep", Every: Interval, Leader: true, Step: s.sweep, Wake: s.sweeping},
 	}

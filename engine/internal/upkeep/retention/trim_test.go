@@ -11,7 +11,6 @@ import (
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/coretest"
-	"github.com/harepost/harepost/engine/internal/stored/protocol"
 	"github.com/harepost/harepost/engine/job"
 	"github.com/harepost/harepost/test/must"
 )
@@ -139,27 +138,6 @@ func TestTrimSparesDeadLettersUntilTheyAreHalfOfTheHistory(t *testing.T) {
 			must.Equal(t, "the older and the newest other items", []int{s.count(a, newer[:50]), s.count(a, newer[80:])}, []int{0, 20})
 			must.Equal(t, "the oldest and the newer dead letters", []int{s.count(a, dead[:1]), s.count(a, dead[20:])}, []int{0, 20})
 			coretest.Verify(t, s.core)
-		})
-	}
-}
-
-// An oldNodeLog is the log of a cluster with a node of the last release.
-type oldNodeLog struct{ core.Log }
-
-func (oldNodeLog) OldestProtocol() (version int, node string) { return protocol.Base, "n2" }
-
-func TestTrimKeepsTheLastProtocolUnlessItCanSpareDeadLetters(t *testing.T) {
-	for name, oldest := range map[string]filler{"beside an older node": deadLetter, "without dead letters": canceledSend} {
-		t.Run(name, func(t *testing.T) {
-			s := newStore(t)
-			if name == "beside an older node" {
-				s.core.Log = oldNodeLog{s.core.Log}
-			}
-			a := coretest.NewAccount(t, s.core)
-			older, newer := s.fill(a, oldest, 60), s.fill(a, canceledSend, 60)
-			s.trim()
-			must.Equal(t, "the oldest and the newer items", []int{s.count(a, older[:5]), s.count(a, newer)}, []int{0, 60})
-			must.Equal(t, "the protocol", coretest.State(s.core).Protocol(), protocol.Base)
 		})
 	}
 }

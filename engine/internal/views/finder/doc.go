@@ -13,7 +13,8 @@
 // If nothing matches exactly, the text may be a value by which a sender identifies its request, such
 // as an idempotency key or a label (a "mark" in the code). The key of a message from a source is
 // stored only as a hash of the key and the application, so that hash is looked up for each
-// application. The marks of sends have no index, so the newest deliveries are scanned, and a cursor
+// application. The state has an index of the sends' idempotency keys. Their other marks have none, so
+// the newest deliveries are scanned, and a cursor
 // lets the caller continue with older deliveries.
 //
 // Every step of a search has a work limit. A search that reaches a limit returns the results so far,

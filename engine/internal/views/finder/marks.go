@@ -27,6 +27,7 @@ func (r *run) findByMarks() {
 		r.eachAccount(search.Message, r.findSourceMessages)
 	}
 	if !r.hits.hasExact() && r.wants(search.Delivery) {
+		r.findByIdempotencyKey()
 		r.findDeliveries()
 	}
 }
@@ -71,6 +72,29 @@ func (r *run) findSourceMessages(a account.ID) {
 		lookUp(&app)
 		return err
 	})
+}
+
+// findByIdempotencyKey looks up each term in the index, which reaches further back than the scan. A search that
+// continues a scan has had these hits.
+func (r *run) findByIdempotencyKey() {
+	from, hasBegun := r.state.KeysIndexedFrom()
+	if !hasBegun || r.query.Before != [16]byte{} || !r.app.IsZero() {
+		return
+	}
+	r.noteSearched("the index of idempotency keys")
+	for _, t := range r.result.Terms {
+		for _, key := range slices.Compact([]string{strings.ToUpper(t.Text), t.Text, strings.ToLower(t.Text)}) {
+			r.eachAccount(search.Delivery, func(a account.ID) {
+				if !r.spend(0) {
+					return
+				}
+				page, err := r.state.List(a, &delivery.Filter{IdempotencyKey: key, Since: from.Time()}, delivery.ID{}, r.query.Limit+1)
+				for i := 0; r.check(err) && i < len(page.Deliveries); i++ {
+					r.offerDelivery(&page.Deliveries[i])
+				}
+			})
+		}
+	}
 }
 
 // pageDeliveries is the number of deliveries that the state examines for one page.

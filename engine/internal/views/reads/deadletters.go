@@ -170,7 +170,7 @@ func (d *DeadLetters) Report(s *condition.Survey) (failure error) {
 				found.Advice = condition.TimeoutAdvice + " Then replay or purge them."
 			case c.raise != "":
 				found.Cause += " Sends have run out of " + briefText + "."
-				found.Advice = "Give later sends more attempts, so that they outlast a deploy. Find these with `harepost dead-letters list`, and replay or purge them."
+				found.Advice = "So that later sends outlast a deploy, remove max_attempts from the schedule or the policy, or raise it. Find these with `harepost dead-letters list`, and replay or purge them."
 				found.Command = c.raise
 			}
 			s.Add(found)

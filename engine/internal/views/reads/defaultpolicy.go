@@ -11,7 +11,8 @@ import (
 	"github.com/harepost/harepost/internal/condition"
 )
 
-// The few attempts that some sends have by default, and that a policy may name, do not outlast a deploy.
+// Five attempts do not outlast a deploy if a policy or a schedule names that number. The default does, and
+// gets no advice: any number would keep a bad payload in its queue for longer, and repeat more work.
 const (
 	briefDelays = 15 * time.Second // at most, in all
 	briefText   = "5 attempts within 15 s"
@@ -19,12 +20,13 @@ const (
 	moreAttempts = " --max-attempts 25" // a policy also applies to plain sends, which must not get fewer than their default
 )
 
-// raiseDefault returns the command that would have given d more attempts, if it has run out of a default
-// with so few. Otherwise it returns "".
+// raiseDefault returns the command that would have given d more attempts, if it has run out of the five
+// that its schedule or its account names. Otherwise it returns "".
 func raiseDefault(dir *state.Directory, a account.ID, d *delivery.Delivery) string {
 	const brief = delivery.BriefAttempts
 	isPlainSend := d.Message.ID.IsZero() && !d.QStash.Enabled && d.CallbackOf == "" && d.RetryDelay == ""
-	if d.Status != delivery.DeadLetter || !isPlainSend || d.MaxAttempts != brief || len(d.Attempts) < brief {
+	isBrief := d.MaxAttempts == brief && d.NamesAttempts
+	if d.Status != delivery.DeadLetter || !isPlainSend || !isBrief || len(d.Attempts) < brief {
 		return ""
 	}
 	var waited time.Duration
@@ -32,14 +34,16 @@ func raiseDefault(dir *state.Directory, a account.ID, d *delivery.Delivery) stri
 		waited += attempt.NextAttemptAt.Sub(attempt.CreatedAt)
 	}
 	owner, _ := dir.Account(a)
-	named := cmp.Or(owner.DefaultPolicy, &delivery.Policy{}).MaxAttempts
+	policy := cmp.Or(owner.DefaultPolicy, new(delivery.ServerPolicy()))
 	switch {
 	case waited.Truncate(time.Second) > briefDelays:
 		return ""
+	case slices.ContainsFunc(d.Attempts, func(a delivery.Attempt) bool { return a.Failure == delivery.MayHaveWorked }):
+		return "" // more attempts would repeat work
 	case d.ScheduleID != "":
 		return condition.Command("schedules set"+moreAttempts, d.ScheduleID)
-	case cmp.Or(named, delivery.DefaultAttemptsOf(d.Queue, d.SkipFailed, false)) > brief:
-		return "" // it has been raised since, or the send has asked for five
+	case !policy.Names(delivery.FieldAttempts) || policy.MaxAttempts > brief:
+		return "" // it has been changed since, or the send has asked for five
 	}
 	return condition.Command("policy set" + moreAttempts)
 }

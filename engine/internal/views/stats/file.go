@@ -33,8 +33,8 @@ const (
 )
 
 // receiversMark is the account of an empty series which states that the receivers were counted too.
-// Release 0.10.0 drops that series as idle. So after a downgrade and another upgrade, the old file of
-// the receivers is ignored, and does not pass the time in between off as one without traffic.
+// Release 0.10.0 drops that series as idle, and leaves the file of the receivers as it is. That file is
+// then ignored, and does not pass the time since off as one without traffic.
 const receiversMark = command.ServerAccount
 
 // syncBytes is how much of a file is written out at a time, so that its sync does not delay the log's.

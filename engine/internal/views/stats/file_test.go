@@ -31,8 +31,8 @@ func TestFilesKeepTheirBytes(t *testing.T) {
 	c.resultsOf(7).succeededAt[1] = now
 	c.resultsOf(7).failing[2] = &FailingLane{
 		state.Lane{Account: 7, Destination: 2}, lane.Name{Kind: lane.Flow, Text: "a"}, 3,
-		Streak{4, 5, 6, "b", 503, delivery.ID{}}, []URLStreak{{Streak{7, now, 8, "c", 404, delivery.ID{1}}, 9, true}},
-		[]DeliveryStreak{{Streak{7, now, 8, "c", 404, delivery.ID{1}}, true, false}},
+		Streak{4, 5, 6, "b", 503, delivery.ID{}, 0}, []URLStreak{{Streak{7, now, 8, "c", 404, delivery.ID{1}, 0}, 9, true}},
+		[]DeliveryStreak{{Streak{7, now, 8, "c", 404, delivery.ID{1}, 0}, true, false}},
 	}
 	want, err := os.ReadFile("testdata/files.hex")
 	for range 2 { // the second round saves what the first has loaded

@@ -12,7 +12,7 @@ import (
 	"github.com/harepost/harepost/engine/internal/stored/wire"
 )
 
-// The receivers have a file of their own, so that release 0.10.0 can read the others. Its layout is:
+// The receivers have a file of their own. Its layout is:
 //
 //	version    byte
 //	receivers  each by receiverFields; a later one replaces an earlier one with its key

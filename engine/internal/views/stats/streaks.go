@@ -34,15 +34,25 @@ type Streak struct {
 	Code        string
 	HTTPStatus  int         // of the last failure, as is Code
 	Delivery    delivery.ID // the one that has had all of the failures; zero if there are several
+
+	hung int32 // how long the first attempt had waited for its receiver; it is not saved
 }
 
-func (s *Streak) add(at *state.Attempted, code string, status int) {
+// Began returns when the trouble began. An attempt that hangs shows it long before it fails, but a single
+// failure stays well below SuccessMemory.
+func (s *Streak) Began() int64 { return s.First - int64(s.hung) }
+
+func (s *Streak) add(at *state.Attempted, made *delivery.Attempt) {
+	code, _, _ := strings.Cut(made.Error, ":")
 	if s.First == 0 {
 		s.Delivery = at.ID
+		if made.Failure == delivery.MayHaveWorked {
+			s.hung = int32(min(made.Latency, SuccessMemory/2).Milliseconds())
+		}
 	} else if s.Delivery != at.ID {
 		s.Delivery = delivery.ID{}
 	}
-	s.First, s.Last, s.HTTPStatus = min(cmp.Or(s.First, at.At), at.At), at.At, status
+	s.First, s.Last, s.HTTPStatus = min(cmp.Or(s.First, at.At), at.At), at.At, made.HTTPStatus
 	if at.Status == delivery.Retrying {
 		s.RetryAt = max(s.RetryAt, at.NextDue)
 	}
@@ -64,7 +74,8 @@ type URLStreak struct {
 }
 
 // A DeliveryStreak is the streak of a delivery that has failed so often that it would have ended with
-// [delivery.BriefAttempts], and is retried. A 429 does not count, because a limit refuses whichever comes next.
+// [delivery.BriefAttempts], or may have done its work, and is retried.
+// A 429 does not count, because a limit refuses whichever comes next.
 type DeliveryStreak struct {
 	Streak
 	Isolated  bool // another delivery has succeeded between two of these failures
@@ -127,7 +138,6 @@ func (c *Collector) countResult(e *state.Entry) {
 		return
 	}
 	made := delivery.ReadAttempt(new(wire.NewReader(attempt)))
-	code, _, _ := strings.Cut(made.Error, ":")
 	if made.IsUnsent() {
 		return
 	}
@@ -140,16 +150,17 @@ func (c *Collector) countResult(e *state.Entry) {
 	}
 	s := &f.URLs[i]
 	s.Isolated = s.Isolated || f.hasSucceededSince(&s.Streak, at)
-	s.add(at, code, made.HTTPStatus)
-	if at.Status == delivery.Retrying && made.Number >= delivery.BriefAttempts && made.HTTPStatus != http.StatusTooManyRequests {
+	s.add(at, &made)
+	isSuspect := made.Number >= delivery.BriefAttempts || made.Failure == delivery.MayHaveWorked
+	if at.Status == delivery.Retrying && isSuspect && made.HTTPStatus != http.StatusTooManyRequests {
 		d := f.streakOf(at, record)
 		d.Isolated = d.Isolated || f.hasSucceededSince(&d.Streak, at) || s.Isolated && s.Delivery == at.ID
-		d.add(at, code, made.HTTPStatus)
+		d.add(at, &made)
 		if d.Isolated {
 			return // its failure says nothing about the receiver
 		}
 	}
-	f.Whole.add(at, code, made.HTTPStatus)
+	f.Whole.add(at, &made)
 }
 
 // hasSucceededSince reports whether the lane has had a success between the start of a streak and an attempt.

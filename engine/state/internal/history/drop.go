@@ -3,6 +3,7 @@ package history
 import (
 	"bytes"
 	"slices"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2"
 
@@ -109,6 +110,22 @@ func deleteRange(b *pebble.Batch, a account.ID, r command.KeyRange) error {
 		return wire.ErrMalformed
 	}
 	return b.DeleteRange(r.Lower, r.Upper, nil)
+}
+
+// A PayloadRange holds the payloads, or the transformed requests, that are kept for one time.
+type PayloadRange struct {
+	Prefix []byte
+	Kept   time.Duration
+}
+
+// PayloadRanges returns the ranges in which an account has keys.
+func (r Reader) PayloadRanges(a account.ID) (ranges []PayloadRange, err error) {
+	err = r.read(a, func(v *view) {
+		for _, prefix := range v.payloadPrefixes() {
+			ranges = append(ranges, PayloadRange{prefix, time.Duration(periodOf(prefix).millis()) * time.Millisecond})
+		}
+	})
+	return ranges, err
 }
 
 // An Extent locates the messages that retention could drop, so that their size can be measured.

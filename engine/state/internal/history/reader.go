@@ -64,6 +64,19 @@ func (r Reader) Message(a account.ID, id delivery.ID) (Message, error) {
 	return decodeMessage(a, id, value)
 }
 
+// EventIDs returns the eventId of each delivery's message, or "". It is fastest if the messages follow each other.
+func (r Reader) EventIDs(a account.ID, list []delivery.Delivery) ([]string, error) {
+	eventIDs := make([]string, len(list))
+	return eventIDs, r.read(a, func(v *view) {
+		for i := range list {
+			if id := list[i].Message.ID; !id.IsZero() {
+				m, _ := v.storedMessage(id)
+				eventIDs[i] = m.EventID
+			}
+		}
+	})
+}
+
 // Payload returns a message's stored payload, or fanout.ErrPayloadGone. now is in Unix
 // milliseconds.
 func (r Reader) Payload(a account.ID, id delivery.ID, now int64) (payload []byte, sealed bool, err error) {
@@ -135,16 +148,21 @@ func (v *view) message(id delivery.ID) (Message, bool) {
 	if m, ok := v.reader.cache.get(id); ok {
 		return m, true
 	}
+	m, ok := v.storedMessage(id)
+	if ok {
+		v.reader.cache.add(&m)
+	}
+	return m, ok
+}
+
+// storedMessage is message without the cache.
+func (v *view) storedMessage(id delivery.ID) (Message, bool) {
 	c := v.in(keys.SpaceMessage)
 	if !c.find(withID(c.prefix, id)) {
 		return Message{}, false
 	}
 	m, err := decodeMessage(v.account, id, bytes.Clone(c.value()))
-	if !v.check(c.key(), err) {
-		return m, false
-	}
-	v.reader.cache.add(&m)
-	return m, true
+	return m, v.check(c.key(), err)
 }
 
 // attempt decodes the attempt at the cursor. The result is valid until the next move.

@@ -119,7 +119,7 @@ func (w *Writer) PutAttempt(b *pebble.Batch, d *Delivery, url string, made *deli
 		list = list.ofCanceled()
 	}
 	w.key, w.value = appendCounterKey(w.key[:0], d.Account, list, id.UnixMilli()), n.Append(w.value[:0])
-	if !at.isUnsent() { // no command reads the counters, so they may differ on a node of 0.10.0
+	if !at.isUnsent() {
 		if err := b.Merge(w.key, w.value, nil); err != nil {
 			return err
 		}

@@ -103,6 +103,10 @@ func (f *Filter) begin() *build {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.adaptBits()
+	for _, s := range f.spaces {
+		s.applyFloor()
+	}
+	f.tidy()
 	for _, s := range slices.Backward(f.spaces) {
 		last := s.lastStale()
 		if last < 0 || !s.used.Load() {

@@ -118,6 +118,17 @@ func (f *Filter) Periods(letter byte) (first, last uint32, known bool) {
 	return s.periods.first, s.periods.last, s.covered
 }
 
+// CoverFrom frees the memory for the keys of a space below floor, which are seldom looked up.
+func (f *Filter) CoverFrom(floor []byte) {
+	s := f.byLetter[floor[0]]
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if !bytes.Equal(s.floor, floor) {
+		s.floor = floor
+		wake.Signal(f.wake)
+	}
+}
+
 func (f *Filter) use(s *space) {
 	if !s.used.Load() {
 		s.used.Store(true)

@@ -346,3 +346,29 @@ func TestRunTriesUnreadableRangeAgainLater(t *testing.T) {
 		}
 	})
 }
+
+func TestKeysBelowTheFloorTakeNoMemory(t *testing.T) {
+	f := newFixture(t, 1, 1<<20)
+	for period := range uint32(4) {
+		must(t, f.Commit(f.batchOf(late, period, 20_000)))
+	}
+	buildAll := func() {
+		for b := f.begin(); b != nil; b = f.begin() {
+			f.finish(b, f.scan(b))
+		}
+	}
+	buildAll()
+	whole := f.Stats().Bytes
+	for _, floor := range []uint32{3, 2} { // the clock may be set back
+		f.CoverFrom(periodStart(late, floor))
+		buildAll()
+		for key := range f.keys {
+			if answer, isBelow := f.Check([]byte(key)), key < string(periodStart(late, floor)); answer == Absent || isBelow != (answer == Unknown) {
+				t.Fatalf("with the floor %d, the key %x is %d", floor, key, answer)
+			}
+		}
+		if used := f.Stats().Bytes; floor == 3 && used > whole/2 {
+			t.Errorf("a quarter of the keys takes %d of %d bytes", used, whole)
+		}
+	}
+}

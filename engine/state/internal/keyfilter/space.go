@@ -23,6 +23,7 @@ type space struct {
 	pages   []page // in key order; each ends where the next begins
 	covered bool   // every page has a bloom
 	periods span   // of all pages
+	floor   []byte // the keys below it stay uncovered; see Filter.CoverFrom
 }
 
 // A page is a range of keys.
@@ -87,6 +88,16 @@ func (s *space) markStale(lower, upper []byte) {
 	for i := s.find(lower); i < len(s.pages) && bytes.Compare(s.pages[i].lower, upper) < 0; i++ {
 		s.pages[i].stale = true
 	}
+}
+
+// applyFloor makes the keys below the floor one page that is never built.
+func (s *space) applyFloor() {
+	if s.floor == nil || len(s.pages) > 1 && bytes.Equal(s.pages[1].lower, s.floor) && !s.pages[0].stale && s.pages[0].bloom == nil {
+		return
+	}
+	rest := s.pages[s.find(s.floor):]
+	rest[0].lower, rest[0].stale = s.floor, rest[0].stale || rest[0].bloom == nil
+	s.pages = append([]page{{lower: []byte{s.Letter}}}, rest...)
 }
 
 // tidy joins neighbouring pages that wait for a bloom, updates the summary of the pages, and returns

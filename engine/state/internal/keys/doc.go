@@ -12,7 +12,12 @@
 //	c account class day id          the same for a late delivery
 //	q account destination due id n  queued attempt n, due in Unix milliseconds; the value is
 //	                                Target.URLHash (8 bytes), or empty in data of release 979b2cd
-//	i bucket account hash           an idempotency key; the bucket is the 6-hour period of its first use
+//	i bucket account hash           a hash by which duplicates are recognized, unless it is under x; the
+//	                                bucket is the 6-hour period of its first use
+//	x start account hash            a send's idempotency key, in the period that begins at start (4 bytes of
+//	                                Unix seconds); the value is the send's id
+//	y account hash id               the same for a send that has outlived its entry under x
+//	z account                       the account's periods under x; z alone has the first indexed id
 //	w account                       the account's wrapped data key; see package seal
 //	t account                       when an account was deleted, in zigzag milliseconds; kept until
 //	                                the account's data is removed
@@ -24,6 +29,9 @@
 //	p account hash number           a turn: a delivery that waits for an ordering key or a named queue
 //	h account hash                  marks an ordering key that a dead letter blocks
 //	v account name                  a named queue: its settings, its lag and its heads
+//	f account class ended           dropped deliveries have ended before these Unix milliseconds; f alone
+//	                                has the fence of exports, in zigzag milliseconds
+//	s account minute ended          a slow delivery of that minute has ended before these Unix milliseconds
 //	m                               Applied, Low, the pending count and the last order number
 //
 // Capital letters belong to package history.

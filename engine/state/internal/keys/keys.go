@@ -32,6 +32,11 @@ const (
 	SpaceNamedQueue  = 'v'
 	SpaceSetting     = 'l'
 	SpaceBacklog     = 'u'
+	SpaceLoss        = 'f'
+	SpaceSlow        = 's'
+	SpaceKeyIndex    = 'x'
+	SpaceOwnKey      = 'y'
+	SpaceKeyPeriods  = 'z'
 )
 
 const (

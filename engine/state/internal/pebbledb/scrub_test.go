@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -224,4 +225,46 @@ func TestScrubFlushesDistantTombstonesIntoSeparateTables(t *testing.T) {
 	if flushed := s.Metrics().Levels[0].TablesFlushed - before; flushed < uint64(len(erased)) || slices.ContainsFunc(erased, s.onDisk) {
 		t.Errorf("%d tables were flushed; an erased value is left: %t", flushed, slices.ContainsFunc(erased, s.onDisk))
 	}
+}
+
+// Deliveries finish out of order, so each flush overlaps the one before it.
+func TestFreeDeletedLeavesTablesThatOnlyOverlap(t *testing.T) {
+	s := openScrubbed(t, 600)
+	s.settle()
+	s.must(s.pebble.Set(scrubKey(590), s.values[0], pebble.NoSync))
+	s.must(s.Flush())
+	overlapping := s.tables()[0]
+	s.must(s.pebble.DeleteRange(scrubKey(0), scrubKey(200), pebble.NoSync))
+	s.must(s.FreeDeleted(t.Context(), []byte("P")))
+	var size uint64
+	for _, table := range s.tables() {
+		size += table.Size
+	}
+	isLeft := slices.ContainsFunc(s.tables(), func(table pebble.SSTableInfo) bool { return table.FileNum == overlapping.FileNum })
+	if !isLeft || size > 440_000 {
+		t.Errorf("the table without a deletion is left: %t; 400 values of 1,000 bytes take %d", isLeft, size)
+	}
+}
+
+func TestFreeDeletedDoesNotWaitForAScrub(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := openScrubbed(t, 600)
+		s.settle()
+		reading, err := s.pebble.NewIter(nil) // the scrub waits for it
+		s.must(err)
+		s.must(s.pebble.Delete(scrubKey(500), pebble.NoSync))
+		scrubbed := make(chan error, 1)
+		go func() { scrubbed <- s.Scrub(t.Context(), []byte("P")) }()
+		synctest.Sleep(time.Second)
+		s.must(s.pebble.DeleteRange(scrubKey(0), scrubKey(200), pebble.NoSync))
+		s.must(s.FreeDeleted(t.Context(), []byte("P")))
+		if len(scrubbed) > 0 {
+			t.Error("the scrub has ended first")
+		}
+		s.must(reading.Close())
+		s.must(<-scrubbed)
+		if s.onDisk(500) {
+			t.Error("the scrub has left its value")
+		}
+	})
 }

@@ -118,7 +118,7 @@ function pageOf({ action, object: { type, id }, application_id: app, application
     destination: ["/destinations/detail", { name: id }],
     queue: ["/queues", { name: id }],
     schedule: [path`/schedules/${id}`],
-    delivery: action === "delivery.purged" ? undefined : [path`/deliveries/${id}`],
+    delivery: action === "delivery.purged" || !id ? undefined : [path`/deliveries/${id}`],
     job: ["/jobs", { filter: id }],
     source: [path`/sources/${id}`],
     domain: ["/settings"],

@@ -17,6 +17,7 @@ import { waitingReason } from "./words.js";
  * @property {string} target
  * @property {Record<string, string>} [headers]
  * @property {number} max_attempts
+ * @property {"server"} [attempts_source]
  * @property {number} [timeout_ms]
  * @property {string} [retry_delay]
  * @property {string | null} next_attempt_at
@@ -74,11 +75,14 @@ const policyReaders = {
 };
 
 /** @param {Pending} delivery */
-function policyFields({ max_attempts: attempts, timeout_ms: timeout, retry_delay: expression, expires_at: expiry }) {
+function policyFields({ max_attempts: attempts, attempts_source: isDefault, timeout_ms: timeout, retry_delay: expression, expires_at: expiry }) {
   const seconds = { type: "number", step: "any", placeholder: "unchanged" };
   return [
     h("div", { class: "fields-row" },
-      input("Attempts allowed", { name: "max_attempts", type: "number", min: 1, max: 25, value: attempts, required: true }),
+      input("Attempts allowed", {
+        name: "max_attempts", type: "number", min: 1, max: 25,
+        ...(isDefault ? { placeholder: `up to ${attempts}`, hint: "A number counts exactly." } : { value: attempts, required: true }),
+      }),
       input("Timeout (s)", { name: "timeout_ms", min: 1, value: timeout && timeout / 1000, ...seconds })),
     h("div", { class: "fields-row" },
       select("Backoff", { name: "backoff", options: [["", "Unchanged"], ["exponential", "Exponential"], ["fixed", "Fixed"]] }),

@@ -65,7 +65,8 @@ function limitPage({ subject, next_step: { command } }) {
 function stepPage(condition) {
   const { kind, owner, subject: { type, id, application: app } } = condition;
   const isFailure = kind === "destination_failing" || kind === "endpoint_failing";
-  if (kind === "dead_letters" || kind === "storage_full" || kind === "storage_low") return deadLetters;
+  if (kind === "dead_letters") return deadLetters;
+  if (kind.startsWith("storage_")) return condition.next_step.command?.includes("dead-letters") ? deadLetters : undefined;
   if (kind === "many_endpoints_failing" || (owner === "company" && isFailure)) return ["Show failures", "/failures"];
   if (kind === "account_suspended" && session.role === "operator") return ["Show accounts", "/accounts"];
   if (isOfCopy({ kind })) return ["Show pending deliveries", "/deliveries", { status: "pending" }];

@@ -138,7 +138,8 @@ export async function deliveryView({ params, signal }) {
 
 function explanation(delivery) {
   if (isPending(delivery)) return waitingReason(delivery) ?? "An attempt is in flight.";
-  const ending = delivery.cause === "expired" ? "The delivery expired." : "Its attempts ran out.";
+  const ranOut = delivery.attempts_source ? "Its attempts ran out: their number depends on how they fail." : "Its attempts ran out.";
+  const ending = delivery.cause === "expired" ? "The delivery expired." : ranOut;
   return {
     delivered: "The receiver accepted this delivery.",
     rejected: "The last attempt failed permanently. Only a replay sends it again.",
@@ -166,6 +167,15 @@ function state(delivery) {
       time(next), ` (${fromNow(next)}).`));
 }
 
+/** @param {{attempts_left?: {min: number, max: number}, next_run_at?: string, expires_at: string | null}} delivery */
+function attemptsLeft({ attempts_left: left, next_run_at: nextRun, expires_at: expiry }) {
+  return left && [
+    left.min < left.max ? `${left.min} to ${left.max}, depending on how they fail` : String(left.max),
+    left.min < left.max && nextRun && [", until the next run at ", time(nextRun)],
+    expiry && ", unless it expires first",
+  ];
+}
+
 function details(delivery) {
   const filterLink = (name, value) =>
     value && h("a", { href: href("/deliveries", { [name]: value }) }, value);
@@ -188,7 +198,8 @@ function details(delivery) {
       ["Callback of", source && h("a", { href: href(path`/deliveries/${source}`) }, idText(source))],
       ["Created", time(delivery.created_at)],
       ["Expires", time(delivery.expires_at)],
-      ["Attempts allowed", `${delivery.max_attempts} per send or replay`],
+      ["Attempts allowed", `${delivery.attempts_source ? "Up to " : ""}${delivery.max_attempts} per send or replay`],
+      ["Attempts left", attemptsLeft(delivery)],
       ["Timeout", delivery.timeout_ms && `${duration(delivery.timeout_ms)} per attempt`],
       ["Retry delay in ms", delivery.retry_delay && h("code", {}, delivery.retry_delay)],
       ["Labels", labels.length > 0 && h("span", { class: "row" }, labels)],

@@ -3,6 +3,7 @@
 import { h } from "../shared/dom.js";
 import { bytes, count, duration } from "../shared/format.js";
 import { table } from "../shared/table.js";
+import { time } from "../shared/time.js";
 import { badge, card, facts } from "../shared/widgets.js";
 import { backupFacts, backUpButton } from "./backups.js";
 
@@ -13,11 +14,22 @@ function usage(label, used, total) {
   ]];
 }
 
+/** @param {{measured_seconds: number, bytes_per_day: number, level_bytes: number, full_at: string | null}} [forecast] */
+function growth(forecast) {
+  if (!forecast) return "Not measured yet";
+  const { bytes_per_day: perDay, level_bytes: level, full_at: fullAt } = forecast;
+  const measured = `in the last ${duration(forecast.measured_seconds * 1000)}`;
+  if (perDay === 0 && !fullAt) return `None ${measured}`;
+  return [`${bytes(perDay)} a day ${measured}`,
+    h("small", {}, `It levels off at ${bytes(level)}, `, fullAt ? ["but the disk would be full at ", time(fullAt), "."] : "which fits.")];
+}
+
 /** Shows the disk and the backups of a response of GET /v1/stats. */
 export function diskCard(disk, backups, isCopy, refresh) {
   return card({ title: "Disk", actions: backups && !isCopy && backUpButton(refresh) }, facts([
     ["Data of all accounts", bytes(disk.data_bytes)],
     ["Free space", bytes(disk.free_bytes)],
+    ["Growth", growth(disk.forecast)],
     usage("File system", disk.total_bytes - disk.free_bytes, disk.total_bytes),
     usage("Data limit", disk.data_bytes, disk.limit_bytes),
     ...backupFacts(backups, isCopy),

@@ -40,7 +40,8 @@ function withFields(error) {
 
 /** @param {Schedule["send"]} send */
 function sendFields(send) {
-  const { timeout_ms: timeoutMs, ...policy } = send.delivery ?? {};
+  const { timeout_ms: timeoutMs, attempts_source: isDefault, ...policy } = send.delivery ?? {};
+  if (isDefault) delete policy.max_attempts; // saving the number would make it count exactly
   const options = Object.fromEntries(Object.entries(send.delivery ? { ...send, delivery: policy } : send)
     .filter(([name, value]) => !sendNames.includes(name) && value?.length !== 0));
   return [

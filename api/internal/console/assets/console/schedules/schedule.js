@@ -123,7 +123,8 @@ function sendCard({ send, qstash, key_id: key, updated_at: changed }, request) {
     requestPane(request),
     facts([
       ["Signed", qstash ? "Yes, in QStash's form" : send.sign ? "Yes" : "No"],
-      ["Attempts allowed", policy.max_attempts],
+      ["Attempts allowed", policy.attempts_source
+        ? `5, and up to ${policy.max_attempts} while the receiver is unavailable, until the next run` : policy.max_attempts],
       ["Timeout", [duration(policy.timeout_ms),
         qstash && h("small", {}, "To raise it, store the schedule again with Upstash-Timeout. Above 15 min, the server needs --max-timeout.")]],
       ["Retry delay in ms", send.retry_delay && h("code", {}, send.retry_delay)],
