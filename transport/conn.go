@@ -35,6 +35,8 @@ type conn struct {
 	proven    bool // the pool has handed it out
 	busy      bool // it was idle for less than busyIdle before this attempt
 	keptAlive bool // see keepAlive
+	mayLinger bool // see lingerAfter
+	lingers   bool // it is in the pool, and has been idle for lingerAfter
 	quiet     bool // see checkTLSForBatch
 
 	hasAlternative bool // dest has another address of remote's family

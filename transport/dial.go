@@ -43,7 +43,7 @@ func newDialer(o Options, g *guard, r *resolver, h *handshaker, p *pool) *dialer
 		proxy:     newProxyDialer(o),
 		log:       o.Logger,
 	}
-	// No keep-alive probes, except for socket.probeWhileIdle and conn.keepAliveFor.
+	// No keep-alive probes, except for socket.probeWhileIdle and conn.keepAlive.
 	d.net = net.Dialer{KeepAlive: -1, ControlContext: d.control}
 	return d
 }
@@ -192,11 +192,19 @@ func sameAddress(res *Result) []netip.Addr {
 	return []netip.Addr{res.RemoteIP}
 }
 
-// open connects to one of addrs and does the TLS handshake, or two if the first is refused.
+// open connects to one of addrs and does the TLS handshake. If that is refused, it tries a wider offer.
 func (d *dialer) open(dest destination, addrs []netip.Addr, protocols []string, req *Request, res *Result) (*conn, *fault) {
 	var known quirks
 	if dest.tls {
 		known = d.protocols.quirks(dest, time.Now())
+	}
+	if dest.tls && known&(legacyTLS|onlyTLS12) == 0 && d.tls.usesMLKEM.get(dest) {
+		c, f, refused := d.openOnce(dest, addrs, protocols, known|expectsMLKEM, req, res)
+		// With TLS 1.2, the lack of a curve can also end the handshake after the certificate.
+		if f == nil || f == faultNotHTTP1 || !refused && f.code != CodeTLSFailure {
+			return c, f
+		}
+		addrs = sameAddress(res)
 	}
 	c, f, refused := d.openOnce(dest, addrs, protocols, known, req, res)
 	if !refused || known&legacyTLS != 0 {
@@ -225,7 +233,8 @@ func (d *dialer) openOnce(dest destination, addrs []netip.Addr, protocols []stri
 		return nil, faultNoResources, false
 	}
 	c := &conn{Conn: s, socket: s, dest: dest, remote: res.RemoteIP, made: connected}
-	c.forwarded = d.proxy.serves(dest.host, c.remote, dest.port) && d.proxy.forwards(dest)
+	isProxied := d.proxy.serves(dest.host, c.remote, dest.port)
+	c.forwarded, c.mayLinger = isProxied && d.proxy.forwards(dest), seesAcks && !isProxied
 	if dest.tls {
 		waited, err := d.tls.handshake(c, req, deadline, protocols, q)
 		res.Started = res.Started.Add(waited)

@@ -70,10 +70,10 @@ func (p *pool) evictOne(newest *conn) *conn {
 
 // A victim is a connection that could be evicted, with copies of the facts that its shard guards.
 type victim struct {
-	conn   *conn
-	excess int
-	proven bool
-	idle   time.Time
+	conn            *conn
+	excess          int
+	proven, lingers bool
+	idle            time.Time
 }
 
 // noVictim has less excess than any connection.
@@ -82,7 +82,7 @@ var noVictim = victim{excess: -1}
 // chooseVictim chooses the connection for evictOne, from all shards.
 //
 // Fairness comes first: of a sample, the largest excess over a part of the pool decides. Next, a
-// connection that has carried only one request goes before one that was used again, so that hosts
+// connection that lingers goes first, and one that has carried only one request goes before one that was used again, so that hosts
 // with a webhook an hour do not push out those with one a second. Among the former the choice is
 // random: the oldest would leave no reuse at all when more hosts than fit take turns.
 func (p *pool) chooseVictim(newest *conn) victim {
@@ -100,8 +100,8 @@ func (p *pool) chooseVictim(newest *conn) victim {
 	for range evictionSamples {
 		i, _ := slices.BinarySearch(sums[:], 1+rand.Int64N(total))
 		v := p.shards[i].randomVictim()
-		winsTie := v.excess == chosen.excess && chosen.proven && (!v.proven || v.idle.Before(chosen.idle))
-		if v.excess > chosen.excess || winsTie {
+		isLessUseful := v.lingers || chosen.proven && (!v.proven || v.idle.Before(chosen.idle))
+		if v.excess > chosen.excess || v.excess == chosen.excess && !chosen.lingers && isLessUseful {
 			chosen = v
 		}
 	}
@@ -139,5 +139,5 @@ func (s *poolShard) victimLocked(c *conn) victim {
 		excess += max(int(s.totals.weightOf(c.owner).Load())-part, 0)
 	}
 	oldest := c.stack.conns[0]
-	return victim{conn: oldest, excess: excess, proven: oldest.proven, idle: oldest.idle}
+	return victim{conn: oldest, excess: excess, proven: oldest.proven, lingers: oldest.lingers, idle: oldest.idle}
 }

@@ -16,6 +16,8 @@ type handshaker struct {
 	identity atomic.Pointer[identity]
 	cpu      *cpuQueue
 	legacy   bool // Options.LegacyTLS
+
+	usesMLKEM hostMemo[bool]
 }
 
 func newHandshaker(o Options) *handshaker {
@@ -43,9 +45,11 @@ func (h *handshaker) handshake(c *conn, req *Request, deadline time.Time, protoc
 	c.steps, c.tls = s, tls.Client(s, config)
 	c.Conn = c.tls
 	if waited, err = s.run(c.tls); err != nil {
+		h.noteGroup(c.dest, 0)
 		return waited, err
 	}
 	state := c.tls.ConnectionState()
+	h.noteGroup(c.dest, state.CurveID)
 	c.releaseLeaf(&state)
 	if state.NegotiatedProtocol != "h2" {
 		return waited, nil

@@ -9,6 +9,15 @@ const (
 	// probably ended for another reason.
 	minLearnedIdle = time.Second
 
+	// A connection lingers once it has been idle for lingerAfter, which few address translators are quicker
+	// than. It may do so only if an ackWatch can see that one has dropped it. TCP keep-alive then prevents
+	// most drops, and a full pool closes such connections first.
+	lingerAfter = time.Minute
+
+	// minLingerTimeout is the shortest timeout of a request that uses such a connection. It leaves time to
+	// notice a drop, and to send the request again.
+	minLingerTimeout = 5 * ackWait
+
 	// closeMargin allows for the imprecision of a receiver's timer.
 	closeMargin = 250 * time.Millisecond
 )
@@ -56,12 +65,20 @@ func announcedIdle(seconds int64) time.Duration {
 	return max(timeout-min(timeout/4, time.Second), busyIdle)
 }
 
-// longestFor returns how long c may be idle, by the option and by its receiver's announcement.
+// ownLimit returns how long c may be idle, whatever its receiver does.
+func (t *idleTimes) ownLimit(c *conn) time.Duration {
+	if c.mayLinger {
+		return t.longest
+	}
+	return min(t.longest, lingerAfter)
+}
+
+// longestFor returns how long c may be idle, by ownLimit and by its receiver's announcement.
 func (t *idleTimes) longestFor(c *conn) time.Duration {
 	if c.announced > 0 {
-		return min(c.announced, t.longest)
+		return min(c.announced, t.ownLimit(c))
 	}
-	return t.longest
+	return t.ownLimit(c)
 }
 
 // limit returns how long c may be idle.

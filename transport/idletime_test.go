@@ -15,10 +15,10 @@ func TestKeepAliveHeaderLimitsIdleTime(t *testing.T) {
 		"timeout=2.5":                  1500 * time.Millisecond,
 		"timeout=1":                    750 * time.Millisecond,
 		"timeout=0":                    busyIdle,
-		"timeout=620":                  time.Minute,
-		"timeout=99999999999999999999": time.Minute,
-		"timeout=-5":                   time.Minute,
-		"timeout=soon, timeout, max=1": time.Minute,
+		"timeout=620":                  longestIdle(),
+		"timeout=99999999999999999999": longestIdle(),
+		"timeout=-5":                   longestIdle(),
+		"timeout=soon, timeout, max=1": longestIdle(),
 	} {
 		tr := open(t)
 		req := to(receiver(t, responding(always(reply(200, "", "keep-alive: "+value)))), "POST", "/", "{}")
@@ -65,7 +65,7 @@ func TestLostRequestShortensIdleTimeForAWhile(t *testing.T) {
 	if res := do(tr, req); !res.Timing.Reused {
 		t.Errorf("after a short idle time: %+v", res)
 	}
-	if limit := tr.pool.times.limit(c, time.Now().Add(lessonMemory)); limit != time.Minute {
+	if limit := tr.pool.times.limit(c, time.Now().Add(lessonMemory)); limit != longestIdle() {
 		t.Errorf("the limit stays at %v", limit)
 	}
 }
@@ -80,4 +80,12 @@ func TestTimeoutShortensIdleTimeOnlyIfAcknowledgementsAreHidden(t *testing.T) {
 			t.Errorf("proxy %v: idle time %v", proxy, limit)
 		}
 	}
+}
+
+// longestIdle returns how long a direct connection is kept by default.
+func longestIdle() time.Duration {
+	if seesAcks {
+		return 5 * time.Minute
+	}
+	return time.Minute
 }

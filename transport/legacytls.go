@@ -20,13 +20,18 @@ const (
 	onlyTLS12                       // see noPostHandshakeAuth
 	renegotiates                    // resume no session
 
-	quirkKinds = iota
+	quirkKinds = iota // that a protocolSet remembers
+
+	expectsMLKEM quirks = 1 << quirkKinds // see postquantum.go
 )
 
 // apply changes the configuration of a handshake.
 func (q quirks) apply(config *tls.Config) {
 	if q&renegotiates != 0 {
 		config.ClientSessionCache = nil
+	}
+	if q&expectsMLKEM != 0 {
+		config.CurvePreferences = postQuantumOffer
 	}
 	if q&legacyTLS != 0 {
 		config.MinVersion, config.CipherSuites = tls.VersionTLS10, legacySuites

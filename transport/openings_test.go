@@ -27,9 +27,9 @@ func TestNewConnectionsAreCountedByReason(t *testing.T) {
 		}, "busy"},
 		"Connection: close": {reply(200, "", "Connection: close"), nil, "receiver_closed"},
 		"announced timeout": {reply(200, "", "Keep-Alive: timeout=5"), idle(2 * time.Minute), "receiver_closed"},
-		"our idle time":     {reply(200, ""), idle(2 * time.Minute), "expired"},
+		"our idle time":     {reply(200, ""), idle(longestIdle()), "expired"},
 		"our idle time, by the sweep": {reply(200, ""), func(_ *testing.T, tr *Transport, _ *Request) {
-			tr.pool.sweep(time.Now().Add(2 * time.Minute))
+			tr.pool.sweep(time.Now().Add(longestIdle()))
 		}, "expired"},
 		"no space": {reply(200, ""), func(t *testing.T, tr *Transport, req *Request) {
 			c := taken(t, tr, req)

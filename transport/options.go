@@ -67,7 +67,8 @@ type Options struct {
 	// of a name concurrently, and otherwise tries those in turn. Default: none if Conns is set, else 64.
 	SpareConns int
 	// IdleConnDuration is how long an idle connection is kept at most. It is closed sooner if its
-	// receiver announces or shows a shorter time, or if it is left from a burst. Default 1 min.
+	// receiver announces or shows a shorter time, or if it is left from a burst. Default 5 min. Behind
+	// a proxy and outside Linux it is at most a minute.
 	IdleConnDuration time.Duration
 	// ConnDuration is the maximum age at which a connection is reused. If its host stops resolving
 	// to its address, it is closed sooner: within the DNS TTL, or a minute at most. Default 5 min.
@@ -133,7 +134,7 @@ func (o Options) withDefaults() (Options, error) {
 		setDefault("Lookups", &o.Lookups, 256),
 		setDefault("LookupsPerSecond", &o.LookupsPerSecond, 10_000),
 		setDefault("DNSEntries", &o.DNSEntries, 131072),
-		setDefault("IdleConnDuration", &o.IdleConnDuration, time.Minute),
+		setDefault("IdleConnDuration", &o.IdleConnDuration, 5*time.Minute),
 		setDefault("ConnDuration", &o.ConnDuration, 5*time.Minute),
 		setDefault("BodyDuration", &o.BodyDuration, time.Second),
 	)

@@ -151,7 +151,7 @@ func (p *pool) opened(c *conn) {
 
 // expiry returns whose limit ends a connection that has been idle for too long by now.
 func (p *pool) expiry(c *conn, now time.Time) reason {
-	if now.Sub(c.idle) < p.times.longest || c.announced > 0 && c.announced < p.times.longest {
+	if own := p.times.ownLimit(c); now.Sub(c.idle) < own || c.announced > 0 && c.announced < own {
 		return reasonReceiverClosed
 	}
 	return reasonExpired
@@ -164,7 +164,7 @@ func (p *pool) put(c *conn, now time.Time) {
 		p.drop(c, reasonExpired)
 		return
 	}
-	c.idle = now
+	c.idle, c.lingers = now, false
 	c.measure()
 	s, due := p.shardOf(c.dest), now.Add(min(checkInterval, p.times.longestFor(c)))
 	s.mu.Lock()
@@ -248,9 +248,12 @@ func (p *pool) check(c *conn, now time.Time) (why reason, closed bool) {
 		why, closed = reasonReceiverClosed, true
 	case idle >= limit:
 		why = p.expiry(c, now)
-	case idle >= surplusIdle && !slices.Contains(steady, c):
+	case idle >= surplusIdle && !slices.Contains(steady, c), now.Sub(c.made) >= p.connFor:
 		why = reasonExpired
 	default:
+		if c.lingers = idle >= lingerAfter; c.lingers {
+			c.keepAlive()
+		}
 		s.slots[c.slot].due = now.Add(min(checkInterval, limit-idle))
 		return reasonBusy, false
 	}

@@ -474,3 +474,70 @@ func BenchmarkPoolParallel(b *testing.B) {
 		}
 	})
 }
+
+// Without lingering, each of these webhooks needs a new connection.
+func TestLingeringSavesHandshakesAtAWebhookEveryFewMinutes(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 2))
+	for _, mayLinger := range []bool{false, true} {
+		pt := newPoolTest(t, func(*Options) {})
+		const webhooks = 300
+		kept := 0
+		for range webhooks {
+			c := pt.p.get(destination{host: "a", port: 80})
+			if c != nil && pt.p.times.allows(c, pt.now) && pt.now.Sub(c.made) < pt.p.connFor {
+				kept++
+			} else {
+				if c != nil {
+					pt.p.drop(c, reasonExpired)
+				}
+				c = pt.used("a")
+				c.mayLinger = mayLinger
+			}
+			pt.p.put(c, pt.now)
+			for range 12 + random.IntN(37) { // one to four minutes
+				pt.now = pt.now.Add(checkInterval)
+				pt.p.sweep(pt.now)
+			}
+			if !isClosed(c) && !c.keptAlive {
+				t.Fatal("a connection lingers without TCP keep-alive")
+			}
+		}
+		if t.Logf("lingering %t: %d of %d", mayLinger, kept, webhooks); mayLinger && kept < webhooks/2 || !mayLinger && kept > 0 {
+			t.Errorf("lingering %t: %d of %d webhooks found a connection", mayLinger, kept, webhooks)
+		}
+	}
+}
+
+func TestFullPoolClosesLingeringConnectionsFirst(t *testing.T) {
+	const size = 64
+	pt := newPoolTest(t, func(o *Options) { o.IdleConns = size })
+	add := func(name string, n int) (conns []*conn) {
+		for i := range n {
+			c := pt.used(fmt.Sprint(name, i))
+			c.mayLinger = true
+			pt.p.put(c, pt.now)
+			conns = append(conns, c)
+		}
+		return conns
+	}
+	add("old", size/2)
+	pt.now = pt.now.Add(lingerAfter)
+	pt.p.sweep(pt.now)
+	// A sample can lack a lingering one, but a random choice would close eight of the others.
+	if closed := slices.DeleteFunc(add("new", size/2+size/4), func(c *conn) bool { return !isClosed(c) }); len(closed) > 2 {
+		t.Errorf("%d new connections were closed while others lingered", len(closed))
+	}
+}
+
+func TestRequestWithAShortTimeoutUsesNoLingeringConnection(t *testing.T) {
+	tr := open(t)
+	req := to(receiver(t, responding(always(reply(200, "")))), "POST", "/", "{}")
+	do(tr, req)
+	for _, timeout := range []time.Duration{time.Minute, minLingerTimeout - time.Second} {
+		idleFor(t, tr, req, 4*time.Minute)
+		req.Timeout = timeout
+		if res := do(tr, req); res.Outcome != Delivered || res.Timing.Reused != (seesAcks && timeout == time.Minute) {
+			t.Errorf("with a timeout of %s: %+v", timeout, res)
+		}
+	}
+}

@@ -332,7 +332,7 @@ func TestOldIdleConnectionsAreNotUsed(t *testing.T) {
 	for _, tc := range []struct {
 		idle   time.Duration
 		reused bool
-	}{{0, false}, {30 * time.Second, true}, {time.Minute, false}} {
+	}{{0, false}, {30 * time.Second, true}, {longestIdle(), false}} {
 		if c := tr.pool.get(dest); c != nil {
 			tr.pool.put(c, time.Now().Add(-tc.idle))
 		}

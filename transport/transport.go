@@ -337,6 +337,7 @@ func (t *Transport) kept(dest destination, owner uint64, deadline time.Time, res
 			c.busy = now.Sub(c.idle) < busyIdle && c.http2 == nil // checked later, see conn.batch
 			switch {
 			case now.Sub(c.made) >= t.pool.connFor:
+			case now.Sub(c.idle) >= lingerAfter && deadline.Sub(now) < minLingerTimeout:
 			case !t.pool.times.allows(c, now):
 				why = t.pool.expiry(c, now)
 			case c.hasBacklog(), c.endBy(deadline, deadline.Sub(res.Started)) != nil:
