@@ -23,6 +23,7 @@ import (
 var unaudited = byPlace(map[string][]string{
 	"traffic, which has its own history": {
 		"POST /v1/send", "POST /v1/send/batch", "POST /v1/events/test", "POST /api/v1/app/{app}/msg",
+		"POST /api/v1/app/{app}/msg/batch", "POST /api/v1/msg/batch",
 		"POST /v2/publish/{destination...}", "POST /v2/enqueue/{queue}/{destination...}", "POST /v2/batch",
 		"POST /api/v1/app/{app}/endpoint/{endpoint}/send-example", "POST /api/v1/app/{app}/endpoint/{endpoint}/send-test",
 		"POST /in/{token}", "PUT /in/{token}", "POST /api/v1/app/{app}/polling-endpoint/{endpoint}/consumer/{consumer}/commit",

@@ -63,7 +63,7 @@ func (cs *connServer) limitBody(h *fasthttp.RequestHeader) fasthttp.RequestConfi
 		head.limit = limit
 		head.limit.MaxBytes = min(limit.MaxBytes, conns.SmallBodyBytes)
 	case !cs.conn.ReserveBody(limit.Payer, int64(n)):
-		head.refusal = cs.bodiesFull(limit.Payer)
+		head.refusal, head.limit.Payer = cs.bodiesFull(limit.Payer), limit.Payer
 	default:
 		// A slow client must not hold its reservation for the whole ReadTimeout.
 		transfer := time.Duration(n) * time.Second / time.Duration(cs.o.BodyBytesPerSecond)

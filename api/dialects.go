@@ -31,10 +31,10 @@ func (s *Server) newRouter() (*web.Router, error) {
 		return nil, fmt.Errorf("api: option Svix: %w", err)
 	}
 	own := &native.Handlers{
-		Env: s.env, Sends: s.sends, Sources: s.sources, SignIns: session.NewLimiter(), BatchSends: s.o.BatchSends, Parameters: queryParameters(),
+		Env: s.env, Sends: s.sends, Sources: s.sources, SignIns: session.NewLimiter(), Parameters: queryParameters(),
 		OpenSignup: s.o.OpenSignup, TrustedAccounts: s.o.TrustedAccounts, Console: !s.o.Console.Disabled,
 	}
-	v2 := &qstash.API{Env: s.env, Sends: s.sends, BatchSends: s.o.BatchSends}
+	v2 := &qstash.API{Env: s.env, Sends: s.sends}
 	return web.NewRouter(own.Dialect(s.routes(own, fanOut)...), fanOut.Dialect(), fanOut.Mirror(own), fanOut.Ingest(),
 		v2.Dialect(), s.inboxes.Dialect(), site.Dialect()), nil
 }

@@ -37,7 +37,7 @@ func (cs *connServer) refuseUnread(ctx *fasthttp.RequestCtx, r *web.Resource, p 
 	if p.Status != fasthttp.StatusRequestTimeout {
 		cs.conn.Linger()
 	}
-	if h := &cs.head; p.Status == fasthttp.StatusRequestEntityTooLarge && h.sendRoute != nil && h.limit.Payer.Account != 0 {
+	if h := &cs.head; h.sendRoute != nil && h.limit.Payer.Account != 0 {
 		cs.env.NoteUnread(ctx, h.limit.Payer.Account, h.sendRoute, p)
 	}
 	p.SetHeaders(ctx)

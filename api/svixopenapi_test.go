@@ -44,12 +44,12 @@ func TestSvixOpenAPIIsComplete(t *testing.T) {
 		"limited by the request size": {"parameters.IdempotencyKey", "parameters.IfNoneMatch", "headers.AllowHeaders", "Transformations.rawPayload", "Transformations.headers", "TypeImportIn.specRaw"},
 		"as an inbox has received it": {"RequestHeader.name", "RequestHeader.value", "RequestSample.headers", "RequestSample.bodyBytes",
 			"MessageRequest.query", "MessageRequest.headers", "MessageRequest.bodyBase64", "PolledMessage.headers", "PolledMessage.headers{}"},
-		"one of a list that grows":    {"InboxPatch.provider"},
+		"one of a list that grows":    {"InboxPatch.provider", "RefusedMessage.code"},
 		"limited by a server flag":    {"Receipts.data"},
 		"limited by its size as JSON": {"Metadata", "Metadata{}", "Schemas", "PortalAccessIn.featureFlags"},
 		"measured": {"Count", "TaskData.messagesMatched", "Attempt.responseDurationMs", "Attempt.attempt", "PollPage.missed",
 			"AttemptTiming.dnsMs", "AttemptTiming.connectMs", "AttemptTiming.tlsMs", "AttemptTiming.firstByteMs"},
-		"human-readable text":           {"Error.detail", "Unread", "Unread{}", "Violation.msg", "TaskData.error", "Attempt.error", "Inbox.warnings[]"},
+		"human-readable text":           {"Error.detail", "RefusedMessage.detail", "Unread", "Unread{}", "Violation.msg", "TaskData.error", "Attempt.error", "Inbox.warnings[]"},
 		"limited by the kept headers":   {"Attempt.responseHeaders", "Attempt.responseHeaders{}", "Attempt.location"},
 		"grows with the trouble":        {"Conditions.data", "Conditions.kinds", "Conditions.kinds[].total", "Condition.count"},
 		"as deep as the request's JSON": {"Violation.loc", "Violation.loc[]"},
@@ -183,6 +183,12 @@ func TestEveryDocumentedSvixResponse(t *testing.T) {
 	r.saw("GET", "/api/v1/app/{app}/conditions", scene.do("GET", shopPath+"/conditions?kind=late", scene.key, "").status)
 	rotated := scene.do("POST", shopPath+"/endpoint/erp/secret/rotate", scene.key, "{}", "User-Agent: svix-libs/2.8.0/javascript")
 	r.saw("POST", "/api/v1/app/{app}/endpoint/{endpoint}/secret/rotate", rotated.status)
+	for route, app := range map[string]string{"/api/v1/app/{app}/msg/batch": "", "/api/v1/msg/batch": `"app":"shop",`} {
+		for n := range 2 { // the second has another message under the same key
+			a := scene.do("POST", strings.Replace(route, "{app}", "shop", 1), scene.key, messageBatch(numbered(n, 1, app)...), "Idempotency-Key: k")
+			r.saw("POST", route, a.status)
+		}
+	}
 	scene.receiveAndPoll(r)
 	scene.visit(r)
 
@@ -356,6 +362,9 @@ func (sc *svixScene) probeField(op svixOperation, target, name string, s *openap
 	}
 	if name == "code" { // it must compile, and a handler does not fit into the shortest
 		valid = slices.DeleteFunc(valid, func(v any) bool { text, _ := v.(string); return len(text) == int(s.MinLength) })
+	}
+	if name == "messages" { // the tests of batches have their items and their limit
+		valid, invalid = []any{[]any{}}, []any{nil, "a"}
 	}
 	if name == "offset" { // no message has the greatest
 		valid = valid[:1]

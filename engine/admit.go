@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"fmt"
 	"time"
 
 	"github.com/harepost/harepost/engine/internal/meter"
@@ -29,13 +30,17 @@ func (e *Engine) admit(a AccountID) error {
 	return nil
 }
 
-// takeToken counts one request against the account's rate limit.
-func (e *Engine) takeToken(a AccountID, now time.Time) error {
-	if wait := e.limiter.Take(a, now); wait > 0 {
-		e.core.Metrics.CountRefusal(meter.RefusedRate)
-		return e.rateLimited(a, wait)
+// takeTokens counts n sends or messages against the account's rate limit, all or none.
+func (e *Engine) takeTokens(a AccountID, n int, now time.Time) error {
+	wait := e.limiter.Take(a, n, now)
+	if wait == 0 {
+		return nil
 	}
-	return nil
+	if rate := e.ratePerMinute(a); n > rate {
+		return fmt.Errorf("%w: the account may send %d messages a minute, and the batch has %d; split it", ErrTooMany, rate, n)
+	}
+	e.core.Metrics.CountRefusals(meter.RefusedRate, n)
+	return e.rateLimited(a, wait)
 }
 
 func (e *Engine) rateLimited(a AccountID, wait time.Duration) error {

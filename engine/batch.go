@@ -26,7 +26,8 @@ const maxBatchLookups = admission.LookupsPerAccount
 // durable. Several hundred sends share one append to the log. results[i] is the outcome of
 // sends[i].
 //
-// A refused send does not affect the others. The engine keeps no reference to the sends.
+// A refused send does not affect the others. Overload refuses all sends or none, unless the disk
+// fills. The engine keeps no reference to the sends.
 // Idempotency keys also detect duplicates within the batch.
 func (e *Engine) SendBatch(ctx context.Context, a AccountID, sends []*Send, results []SendResult) {
 	b := batch{engine: e, account: a, term: e.core.Term(), sends: sends, results: results, now: e.opts.Now()}
@@ -88,19 +89,24 @@ func (b *batch) refuse(err error) {
 
 // accept commits the undecided sends, part by part.
 func (b *batch) accept(ctx context.Context) {
+	sends, bytes := 0, 0
+	b.eachUndecided(func(_ int, s *Send) { sends, bytes = sends+1, bytes+len(s.Body) })
+	if sends == 0 {
+		return
+	}
+	passage, err := b.engine.gate.EnterBatch(ctx, b.account, sends, bytes)
+	if err != nil {
+		b.refuse(err)
+		return
+	}
+	defer passage.Leave()
 	b.limitFlows(ctx)
-	var rest []int
+	rest := make([]int, 0, sends)
 	b.eachUndecided(func(i int, _ *Send) { rest = append(rest, i) })
 	for len(rest) > 0 {
 		n, units := b.part(rest)
-		permit, err := b.engine.gate.Enter(ctx, b.account, units)
-		if err != nil {
-			for _, i := range rest {
-				b.results[i].Err = err
-			}
-			return
-		}
-		b.acceptPart(ctx, rest[:n], permit)
+		passage.AdmitPart(ctx, units)
+		b.acceptPart(ctx, rest[:n])
 		rest = rest[n:]
 	}
 }
@@ -118,9 +124,8 @@ func (b *batch) part(sends []int) (n, units int) {
 	return n, units
 }
 
-// acceptPart commits one part and returns its permit to the gate.
-func (b *batch) acceptPart(ctx context.Context, sends []int, p admission.Permit) {
-	defer b.engine.gate.Leave(p)
+// acceptPart commits one part.
+func (b *batch) acceptPart(ctx context.Context, sends []int) {
 	b.now = b.engine.opts.Now() // DNS lookups and the gate may have taken time
 	b.proposals, b.at, b.held, b.followers = b.proposals[:0], b.at[:0], b.held[:0], b.followers[:0]
 	b.proposals = slices.Grow(b.proposals, len(sends))
@@ -260,10 +265,9 @@ func (b *batch) propose(i int, s *Send, as *identity) {
 
 // commit appends all commands together and waits until they are durable.
 func (b *batch) commit() {
-	b.engine.core.SubmitAll(context.Background(), b.term, b.proposals, func(n int, r core.Result) bool {
+	b.engine.core.SubmitPart(b.term, b.proposals, func(n int, r core.Result) {
 		result := &b.results[b.at[n]]
 		result.Receipt, result.Err = receipt(b.proposals[n], r)
-		return true
 	})
 }
 

@@ -104,32 +104,32 @@ func TestBatchesRaceWithOneKeyEach(t *testing.T) {
 	}
 }
 
-// A batch that does not fit the log's queue is refused entirely, and its keys are released.
-func TestBatchIsRefusedWhenLogQueueIsFull(t *testing.T) {
+func TestBatchThatExceedsTheLogsQueueWaitsForSpace(t *testing.T) {
 	t.Parallel()
 	target := receiver(t, func(http.ResponseWriter, *http.Request) {})
 	o := testOptions(t, vfs.NewMem())
 	o.LogQueueBytes = 300 << 10
 	e := openEngine(t, o)
 	a := newAccount(t, e)
-	var sends []*Send
-	for i := range 20 {
-		s := sendTo(target, strings.Repeat("x", 20<<10))
-		s.IdempotencyKey = fmt.Sprint(i)
-		sends = append(sends, s)
+	var batches sync.WaitGroup
+	for batch := range 4 {
+		batches.Go(func() {
+			var sends []*Send
+			for i := range 40 {
+				s := sendTo(target, strings.Repeat("x", 100<<10))
+				s.IdempotencyKey = fmt.Sprint(batch, "-", i)
+				sends = append(sends, s)
+			}
+			for i, r := range sendBatch(e, a, sends...) {
+				if r.Err != nil || r.Receipt.Duplicate {
+					t.Errorf("send %d: %+v", i, r)
+				}
+			}
+		})
 	}
-	for i, r := range sendBatch(e, a, sends...) {
-		if !errors.Is(r.Err, ErrOverloaded) {
-			t.Fatalf("send %d: %+v", i, r)
-		}
-	}
-	if page, err := e.Deliveries().List(a, Filter{}, DeliveryID{}, 10); err != nil || len(page.Deliveries) != 0 {
+	batches.Wait()
+	if page, err := e.Deliveries().List(a, Filter{}, DeliveryID{}, 200); err != nil || len(page.Deliveries) != 160 {
 		t.Errorf("%d deliveries, %v", len(page.Deliveries), err)
-	}
-	for i, r := range sendBatch(e, a, sends[:5]...) {
-		if r.Err != nil || r.Receipt.Duplicate {
-			t.Errorf("send %d in a smaller batch: %+v", i, r)
-		}
 	}
 }
 

@@ -33,7 +33,7 @@
 // # Overload and failure
 //
 // Send returns [ErrOverloaded] if the log's queue or the disk is full, if too many sends are waiting,
-// or if the send has waited for a second. The refused send is not stored, and accepted deliveries
+// or if the send has waited for a second. A batch waits longer, and is refused whole. The refused send is not stored, and accepted deliveries
 // continue. After the log or the state has failed, methods that change data return [ErrUnknown] and
 // [Options.Failed] is called. The process should then exit.
 package engine

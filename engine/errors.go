@@ -13,6 +13,7 @@ var (
 	ErrNotFound     = core.ErrNotFound // absent, or another account's
 	ErrUnauthorized = core.ErrUnauthorized
 	ErrOverloaded   = core.ErrOverloaded // nothing was accepted; try again
+	ErrBusy         = core.ErrBusy       // the ErrOverloaded of too many sends
 	ErrUnknown      = core.ErrUnknown    // may or may not be durable: the engine failed or lost leadership
 	ErrNotLeader    = core.ErrNotLeader
 	ErrClosed       = core.ErrClosed

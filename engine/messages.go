@@ -4,7 +4,14 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/engine/internal/intake/messages"
 	"github.com/harepost/harepost/engine/state"
+)
+
+// A MessageRequest is one message of a batch, and MessageBatchOptions are that batch's options.
+type (
+	MessageRequest      = messages.Request
+	MessageBatchOptions = messages.BatchOptions
 )
 
 // intake adapts the engine to the interfaces messages.Intake and schedules.Intake.
@@ -17,7 +24,7 @@ func (in intake) Admit(a AccountID) error {
 	return in.admit(a)
 }
 
-func (in intake) TakeToken(a AccountID) error { return in.takeToken(a, in.opts.Now()) }
+func (in intake) TakeTokens(a AccountID, n int) error { return in.takeTokens(a, n, in.opts.Now()) }
 
 func (in intake) CountOverload(err error) { in.countOverload(err) }
 

@@ -91,7 +91,7 @@ type Options struct {
 	BreakerFailures int
 
 	// SendsAtOnce bounds the sends being accepted concurrently. Up to 16 times as many wait for at
-	// most a second; other sends get ErrOverloaded. Default 64 per processor, at least 256.
+	// most a second, and batches for longer; other sends get ErrOverloaded. Default 64 per processor, at least 256.
 	SendsAtOnce int
 
 	// RatePerMinute limits the sends of each account. It is both the size and the refill rate of a

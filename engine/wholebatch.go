@@ -12,7 +12,7 @@ import (
 var ErrBatchRefused = errors.New("another send of the batch was refused")
 
 // SendWholeBatch is like [Engine.SendBatch], but checks all sends first. If one is bad, it stores
-// nothing, and the others get [ErrBatchRefused]. A rate limit, overload and full storage can still
+// nothing, and the others get [ErrBatchRefused]. A rate limit and full storage can still
 // refuse a part of the batch. The caller counts a bad batch with [Engine.CountInvalid].
 func (e *Engine) SendWholeBatch(ctx context.Context, a AccountID, sends []*Send, results []SendResult) {
 	b := batch{engine: e, account: a, term: e.core.Term(), sends: sends, results: results, now: e.opts.Now(), isWhole: true}

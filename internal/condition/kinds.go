@@ -191,6 +191,8 @@ var (
 		"Replay them once the receiver works, or purge them. Only those of the last 30 days are counted."})
 	MessagesRefused = declare(Kind{"messages_refused", Warning, Account, false, "send", "Messages refused",
 		"Correct the sender, and send again what was refused; the server's log names requests. This is a notice 15 minutes after the last refusal, and ends after 24 hours."})
+	Overloaded = declare(Kind{"overloaded", Warning, Account, false, "send", "Server overloaded",
+		"Let the sender retry after a 503, and make fewer requests at a time; or give the server more cores or a faster disk. This ends a minute after the last refusal."})
 	QueuePaused = declare(Kind{"queue_paused", Notice, Account, false, "queue", "Queue paused",
 		"Its deliveries start when the queue is resumed."})
 	LimitNear = declare(Kind{"limit_near", Warning, Account, false, "queue", "Near a limit",

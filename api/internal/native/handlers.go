@@ -14,10 +14,9 @@ import (
 // Handlers has one method per operation. It is safe for concurrent use.
 type Handlers struct {
 	*web.Env
-	Sends      *sendreq.Parser
-	Sources    *source.Set
-	SignIns    *session.Limiter
-	BatchSends int // the limit of one batch
+	Sends   *sendreq.Parser
+	Sources *source.Set
+	SignIns *session.Limiter
 
 	// Parameters has the names of each operation's query parameters, by the operation's id.
 	Parameters map[string][]string

@@ -29,8 +29,8 @@ func (h *Handlers) sendRoutes() []web.Route {
 		{Method: "POST", Path: batchPath, Access: Account, Scope: web.Send, Handle: h.sendBatch, Around: web.ReserveForwardedBatch, Doc: web.Doc{
 			ID: "sendBatch", Tag: "Deliveries", Summary: "Queue many requests for delivery",
 			Description: "Accepts up to 10,000 sends and 16 MiB, as a JSON array or as one send per line. A refused send does not affect the others. All " +
-				"accepted sends are durable before the response. If the server is overloaded and accepts none, the response is 503 and you can " +
-				"repeat the whole request. After a 202, repeat only the refused sends. If every send is refused permanently, the response is 400, " +
+				"accepted sends are durable before the response. An overloaded server lets a batch wait for up to five seconds, and then refuses all of it " +
+				"with 503, so that you can repeat the request. After a 202, repeat only the refused sends. If every send is refused permanently, the response is 400, " +
 				"with the same `results`.",
 			In: "Batch", Out: web.Out(202, "BatchResults", "The result of each send, in request order."), Responses: []string{"BatchRefused", "Suspended"},
 		}},

@@ -20,7 +20,7 @@ const benchSend = `{"target":"https://hooks.example.com/v1/orders","headers":{"X
 
 // newDecoder returns handlers that can decode sends, with the server's default limits.
 func newDecoder() *Handlers {
-	return &Handlers{Env: &web.Env{RequestBytes: 1 << 20}, BatchSends: 10_000, Sends: &sendreq.Parser{
+	return &Handlers{Env: &web.Env{RequestBytes: 1 << 20, BatchSends: 10_000}, Sends: &sendreq.Parser{
 		Headers: 64, HeadersBytes: 16 << 10, IdempotencyKeyChars: 255, Targets: targeturl.Rules{MaxChars: 2048},
 	}}
 }

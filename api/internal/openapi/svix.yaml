@@ -284,7 +284,7 @@ components:
     Timeout: {description: The request took too long to arrive., content: {application/json: {schema: {$ref: Error}}}}
     Conflict: {x-status: 409, description: 'conflict: the uid or eventId is in use, or another message has the Idempotency-Key. event_type_exists: the name is in use.', content: {application/json: {schema: {$ref: Error}}}}
     TooLarge:
-      description: "payload_too_large: the body has more than 2 MiB, 16 MiB for an OpenAPI document, or 128 KiB with an application's token, which may send 896 KiB for a transformation."
+      description: "payload_too_large: the body has more than 2 MiB, 16 MiB for a batch or an OpenAPI document, or 128 KiB with an application's token, which may send 896 KiB for a transformation."
       content: {application/json: {schema: {$ref: Error}}}
     Encoded: {description: 'The body is compressed: send it without Content-Encoding.', content: {application/json: {schema: {$ref: Error}}}}
     Invalid: {x-status: 422, description: 'The body is not a JSON object, has an unknown field, or a field or parameter is invalid.', content: {application/json: {schema: {$ref: Violations}}}}
@@ -889,9 +889,9 @@ components:
           properties:
             content-type: {type: [string, 'null'], maxLength: 256, examples: [text/xml], description: 'The Content-Type of every attempt, in printable ASCII. Default: application/json.'}
       examples: [{rawPayload: order=1, headers: {content-type: application/x-www-form-urlencoded}}]
-    MessageIn:
+    MessageFields:
       type: object
-      description: A new message
+      description: The fields of a new message
       required: [eventType]
       if: {required: [data]}
       else: {required: [payload]}
@@ -906,8 +906,45 @@ components:
         payloadRetentionPeriod: {type: [integer, 'null'], minimum: 1, maximum: 90, default: 90, examples: [30], description: Days to keep the payload}
         payloadRetentionHours: {type: [integer, 'null'], minimum: 1, maximum: 2160, examples: [12], description: 'Hours to keep the payload. With payloadRetentionPeriod, the shorter counts.'}
         transformationsParams: {$ref: Transformations}
+      examples: [{eventType: order.paid, eventId: order-1, payload: {order: 1}}]
+    MessageIn:
+      type: object
+      allOf: [{$ref: MessageFields}]
+      description: A new message
+      properties:
         application: {anyOf: [{$ref: AppIn}, {type: 'null'}], description: 'Creates the application if the path has an unknown uid, which must equal the uid here', examples: [{uid: shop, name: Shop}]}
       examples: [{eventType: order.paid, eventId: order-1, payload: {order: 1}}]
+    MessageBatchIn:
+      type: object
+      description: New messages for one application
+      required: [messages]
+      properties:
+        messages: {type: array, items: {$ref: MessageFields}, maxItems: 10000, description: 'The messages, each of at most 2 MiB'}
+      examples: [{messages: [{eventType: order.paid, eventId: order-2, payload: {order: 2}}]}]
+    AppMessageIn:
+      type: object
+      allOf: [{$ref: MessageFields}]
+      description: A new message with its application
+      required: [app]
+      properties:
+        app: {type: string, pattern: '^[A-Za-z0-9._-]+$', maxLength: 256, examples: [shop], description: The id or uid of its application}
+      examples: [{app: shop, eventType: order.paid, eventId: order-3, payload: {order: 3}}]
+    AppMessageBatchIn:
+      type: object
+      description: New messages for any applications
+      required: [messages]
+      properties:
+        messages: {type: array, items: {$ref: AppMessageIn}, maxItems: 10000, description: 'The messages, each of at most 2 MiB'}
+      examples: [{messages: [{app: shop, eventType: order.paid, eventId: order-3, payload: {order: 3}}]}]
+    AcceptedMessage: {x-go: messages.acceptedJSON, description: A message of a batch that is stored, examples: [{id: msg_371bcYp4X4mq1XUsH5MbXDGinue}]}
+    RefusedMessage: {x-go: messages.refusedJSON, description: Why a message of a batch was refused, examples: [{status: 404, code: not_found, detail: 'application "shop": not found'}]}
+    MessageResults:
+      type: object
+      description: The results of a batch of messages
+      required: [results]
+      properties:
+        results: {type: array, items: {anyOf: [{$ref: AcceptedMessage}, {$ref: RefusedMessage}]}, maxItems: 10000, description: 'One result for each message, in their order'}
+      examples: [{results: [{id: msg_371bcYp4X4mq1XUsH5MbXDGinue}]}]
     DeliveryStatus:
       type: string
       enum: [failed, pending, delivered, skipped, unmatched]

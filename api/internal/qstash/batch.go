@@ -53,7 +53,7 @@ func (a *API) publishToGroup(c *web.Call, s *engine.Send) error {
 }
 
 // publishBatch handles POST /v2/batch. The libraries look at no item of the response, so one bad
-// message refuses all. Only a limit or overload can refuse a part.
+// message refuses all. Only a rate limit or a full disk can refuse a part.
 func (a *API) publishBatch(c *web.Call) error {
 	if err := cmp.Or(a.CheckSuspended(c.Account), a.Engine.CheckLoad(c.Account), checkBatchHeaders(c)); err != nil {
 		return err
@@ -62,6 +62,7 @@ func (a *API) publishBatch(c *web.Call) error {
 	if err != nil {
 		return err
 	}
+	c.BatchLength = len(raw)
 	b := batch{call: c}
 	for i := range raw {
 		s, err := a.readItem(c, i, raw[i])
@@ -72,7 +73,7 @@ func (a *API) publishBatch(c *web.Call) error {
 		case err == errWorkflowHeader:
 			return err
 		case err != nil:
-			return a.batchError(failure{i, err}, len(raw))
+			return a.batchError(failure{i, err})
 		case len(b.sends) > a.BatchSends:
 			return sendreq.BatchTooLong(a.BatchSends)
 		}
@@ -81,7 +82,7 @@ func (a *API) publishBatch(c *web.Call) error {
 		return err
 	}
 	if failed := b.failures(); len(failed) > 0 && !b.hasAccepted() {
-		return a.batchError(a.decisive(failed), len(raw))
+		return a.batchError(a.decisive(failed))
 	}
 	c.NoteRefusedSends(b.results, true)
 	text := []byte{'['}
@@ -229,11 +230,11 @@ func (a *API) isTemporary(err error) bool {
 }
 
 // batchError returns the error of a batch of which nothing was accepted, for its decisive failure.
-func (a *API) batchError(f failure, messages int) error {
+func (a *API) batchError(f failure) error {
 	if a.isTemporary(f.err) {
 		return f.err
 	}
-	return &web.BatchError{Sends: messages, Cause: f.err, Response: &problem.Problem{
+	return &web.BatchError{Cause: f.err, Response: &problem.Problem{
 		Status:  fasthttp.StatusBadRequest,
 		Message: "no message of the batch was accepted",
 		Detail:  fmt.Sprintf("batch[%d]: %s", f.item, errorText(f.err, a.Problem(f.err))),

@@ -18,8 +18,7 @@ const (
 // An API serves the routes under /v2. It is safe for concurrent use.
 type API struct {
 	*web.Env
-	Sends      *sendreq.Parser
-	BatchSends int // the limit of one batch
+	Sends *sendreq.Parser
 }
 
 // Dialect returns the API for the router.

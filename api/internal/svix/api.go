@@ -34,9 +34,6 @@ const root = "/api/v1"
 // portal. It takes precedence.
 const headerToken = "X-Harepost-Token"
 
-// bodyBytes limits the body of an account's request.
-const bodyBytes = 2 << 20
-
 var errNoRoute = &rest.Error{
 	Status: fasthttp.StatusNotFound,
 	Detail: "Harepost has no such route. It serves the routes of Svix's open source server, Ingest and polling; if a client library " +
@@ -104,7 +101,7 @@ func (a *API) accountRoutes() []rest.Route {
 func (a *API) addRoutes(d *web.Dialect, routes []rest.Route) {
 	for _, r := range routes {
 		d.Routes = append(d.Routes, web.Route{
-			Method: r.Method, Path: d.Root + r.Path, Access: r.Access, Scope: r.Scope, Flags: r.Flags, Doc: r.Doc, Outer: r.Outer,
+			Method: r.Method, Path: d.Root + r.Path, Access: r.Access, Scope: r.Scope, Flags: r.Flags, Doc: r.Doc, Around: r.Around, Outer: r.Outer,
 			Handle: func(c *web.Call) error { return rest.Translate(a.serve(c.State.(*rest.Call), r.Handler)) },
 		})
 	}
@@ -139,8 +136,7 @@ func (a *API) limitBody(r *web.Resource, h *fasthttp.RequestHeader, _ *fasthttp.
 // bodyLimit returns the limit for a caller, whose authentication has ended with err. A caller that
 // a follower does not know uses the anonymous share, because the leader may know it.
 func (a *API) bodyLimit(r *web.Resource, h *fasthttp.RequestHeader, payer conns.Payer, caller web.Caller, err error) (web.BodyLimit, error) {
-	// The budgets are sized for the larger of RequestBytes and BatchBytes.
-	maxBytes := max(a.env.RequestBytes, min(bodyBytes, a.env.BatchBytes))
+	maxBytes := rest.MaxBodyBytes(a.env)
 	if route := r.Route(h.Method()); err == nil && route != nil {
 		err = caller.Require(route.Scope)
 	}
@@ -177,6 +173,7 @@ func begin(c *web.Call) (done bool, err error) {
 	case c.Resource == nil:
 		return true, errNoRoute
 	}
+	routeAsItem(c)
 	c.ForwardScheme()
 	// From here on the token is in its usual place.
 	if h := &c.HTTP.Request.Header; len(h.Peek(headerToken)) > 0 {
@@ -184,6 +181,17 @@ func begin(c *web.Call) (done bool, err error) {
 		h.Del(headerToken)
 	}
 	return false, nil
+}
+
+// routeAsItem takes the last element of a path as an id, if only that gives the method a route. A message
+// may have the event id "batch".
+func routeAsItem(c *web.Call) {
+	if c.Route != nil || c.Resource == nil {
+		return
+	}
+	if item := c.AsItem(); item.Resource != nil && item.Resource.Route(c.HTTP.Method()) != nil {
+		c.Match, c.Route = item, item.Resource.Route(c.HTTP.Method())
+	}
 }
 
 func writeError(ctx *fasthttp.RequestCtx, err error, p *problem.Problem) {

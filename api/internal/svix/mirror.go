@@ -40,6 +40,7 @@ type mirror struct {
 }
 
 func (mirror) begin(c *web.Call) (done bool, err error) {
+	routeAsItem(c)
 	c.ForwardScheme()
 	return false, nil
 }

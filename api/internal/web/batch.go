@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/engine"
@@ -15,7 +16,6 @@ const BatchResultBytes = 160
 // A BatchError refuses a whole batch because of one of its sends.
 type BatchError struct {
 	Response *problem.Problem
-	Sends    int   // of the batch
 	Cause    error // of that one send
 }
 
@@ -57,55 +57,52 @@ func (c *Call) sendBatch(send batchSender, sends []*engine.Send, results []engin
 	}
 	term := c.Term() // in which the sends are checked
 	send(c.Env.Context, c.Account, sends, results)
-	if allNotLeader(sends, results) {
-		return engine.ErrNotLeader
+	errs := make([]*error, 0, len(sends))
+	for i, s := range sends {
+		if s != nil {
+			errs = append(errs, &results[i].Err)
+		}
 	}
-	if err := c.batchUnavailable(results); err != nil {
-		return err
-	}
-	c.withholdUncertain(term, sends, results)
-	return nil
+	return c.JudgeBatch(term, errs)
 }
 
-// allNotLeader reports whether every valid send failed because this node is not the leader.
-func allNotLeader(sends []*engine.Send, results []engine.SendResult) bool {
-	tried := false
-	for i := range results {
-		if sends[i] == nil {
-			continue
-		}
-		if !errors.Is(results[i].Err, engine.ErrNotLeader) {
-			return false
-		}
-		tried = true
+// JudgeBatch returns an error if a batch has failed as a whole. errs are the results of the sends or
+// messages that the engine has tried in a term. It may replace them with ErrUncertain.
+func (c *Call) JudgeBatch(term uint64, errs []*error) error {
+	wasTried := func(err *error) bool { return !errors.Is(*err, engine.ErrNotLeader) }
+	if len(errs) > 0 && !slices.ContainsFunc(errs, wasTried) {
+		return engine.ErrNotLeader
 	}
-	return tried
+	if err := c.batchUnavailable(errs); err != nil {
+		return err
+	}
+	c.withholdUncertain(term, errs)
+	return nil
 }
 
 // withholdUncertain replaces the engine's refusals with ErrUncertain if this node may have lost
 // leadership, because a new leader might decide differently. Accepted sends stay accepted.
-func (c *Call) withholdUncertain(term uint64, sends []*engine.Send, results []engine.SendResult) {
+func (c *Call) withholdUncertain(term uint64, errs []*error) {
 	if c.Cluster == nil {
 		return
 	}
-	certain := false
-	for i := range results {
-		err := results[i].Err
-		if certain || sends[i] == nil || !c.IsRefusal(err) {
+	for _, err := range errs {
+		if !c.IsRefusal(*err) {
 			continue
 		}
-		if certain = c.IsCurrent(term, err); !certain {
-			c.Uncertain.Inc()
-			results[i].Err = ErrUncertain
+		if c.IsCurrent(term, *err) {
+			return
 		}
+		c.Uncertain.Inc()
+		*err = ErrUncertain
 	}
 }
 
 // batchUnavailable returns the error for a whole batch that met an overloaded or closing
 // engine. It is nil if any send was accepted, or may have been.
-func (c *Call) batchUnavailable(results []engine.SendResult) (unavailable error) {
-	for i := range results {
-		switch err := results[i].Err; {
+func (c *Call) batchUnavailable(errs []*error) (unavailable error) {
+	for _, result := range errs {
+		switch err := *result; {
 		case errors.Is(err, engine.ErrUnknown):
 			return nil
 		case errors.Is(err, engine.ErrOverloaded), errors.Is(err, engine.ErrClosed):

@@ -18,7 +18,7 @@ func TestBatchIsUnavailableOnlyIfNothingWasAccepted(t *testing.T) {
 		errors.New("internal"):             false,
 		errors.Join(engine.ErrUnknown, engine.ErrClosed): false,
 	} {
-		err := (&Call{Env: &Env{}}).batchUnavailable([]engine.SendResult{{Err: engine.ErrOverloaded}, {Err: other}})
+		err := (&Call{Env: &Env{}}).batchUnavailable([]*error{new(engine.ErrOverloaded), &other})
 		if (err != nil) != want {
 			t.Errorf("batch with results ErrOverloaded and %v: got %v", other, err)
 		}

@@ -42,6 +42,7 @@ type Env struct {
 	AskLeader func(key []byte, method, uri string) (status int, body []byte)
 
 	RequestBytes, BatchBytes int
+	BatchSends               int
 	MaxWarnings              int           // in one response
 	RetryAfter               time.Duration // of a 503
 
@@ -53,7 +54,8 @@ type Env struct {
 	// AdminHash is the hash of the admin token, or nil if there is none.
 	AdminHash atomic.Pointer[[sha256.Size]byte]
 
-	refusals refusals
+	refusals  refusals
+	overloads overloads
 }
 
 // A Cluster is the part of api.Cluster that handlers need.

@@ -19,12 +19,16 @@ import (
 // NoteRefusal counts the error of a routed call, if the route accepts sends or messages. p is the
 // error's response.
 func (c *Call) NoteRefusal(err error, p *problem.Problem) {
-	if c.Route.Scope != Send || c.IsDuplicate || !isSendersFault(err, p) {
+	if c.Route.Scope != Send || c.IsDuplicate {
 		return
 	}
-	f := refusal{account: c.senderOf(err, p), route: c.Route.Path, sends: 1, cause: err}
+	if !isSendersFault(err, p) {
+		c.noteOverload(c.Account, err)
+		return
+	}
+	f := refusal{account: c.senderOf(err, p), route: c.Route.Path, sends: max(c.BatchLength, 1), cause: err}
 	if batch, ok := errors.AsType[*BatchError](err); ok {
-		f.sends, f.cause = batch.Sends, batch.Cause
+		f.cause = batch.Cause
 	}
 	if f.account == 0 {
 		return
@@ -53,6 +57,10 @@ func (c *Call) senderOf(err error, p *problem.Problem) engine.AccountID {
 
 // NoteUnread counts a send or a batch that was refused before its body was read.
 func (e *Env) NoteUnread(ctx *fasthttp.RequestCtx, a engine.AccountID, r *Route, p *problem.Problem) {
+	if p.Status != fasthttp.StatusRequestEntityTooLarge {
+		e.noteOverload(a, p)
+		return
+	}
 	e.Engine.CountInvalid(1)
 	e.noteRefusal(ctx, refusal{account: a, route: r.Path, sends: 1, cause: p})
 }
@@ -60,9 +68,14 @@ func (e *Env) NoteUnread(ctx *fasthttp.RequestCtx, a engine.AccountID, r *Route,
 // NoteRefusedSends counts the refusals in a batch whose response has a result for each send. With
 // isUnseen the sender does not read those results, so a temporary refusal is a loss too.
 func (c *Call) NoteRefusedSends(results []engine.SendResult, isUnseen bool) {
+	c.NoteRefusedItems(len(results), func(i int) error { return results[i].Err }, isUnseen)
+}
+
+// NoteRefusedItems is NoteRefusedSends for n results of any kind.
+func (c *Call) NoteRefusedItems(n int, errorOf func(i int) error, isUnseen bool) {
 	f := refusal{account: c.Account, route: c.Route.Path, isUnseen: isUnseen}
-	for i := range results {
-		err := results[i].Err
+	for i := range n {
+		err := errorOf(i)
 		if err == nil {
 			continue
 		}

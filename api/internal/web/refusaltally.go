@@ -84,21 +84,31 @@ func (r *refusals) current(now time.Time) map[engine.AccountID]refusalTally {
 // ReportRefusals is the reporter of the condition messages_refused.
 func (e *Env) ReportRefusals(s *condition.Survey) error {
 	for id, t := range e.refusals.current(s.Now) {
-		owner, err := e.Engine.Accounts().Get(id)
-		if isDeleted := err != nil; isDeleted || s.Account != 0 && s.Account != uint64(id) {
+		owner, isCovered := e.surveyed(s, id)
+		if !isCovered {
 			continue
 		}
 		cause := fmt.Sprintf("%s refused for the account %s. The last reason, at %s: %s.",
-			phrase.Plural(t.count, "send or message was", "sends or messages were"), owner.Name, t.route, maskValues(t.reason))
+			phrase.Plural(t.count, "send or message was", "sends or messages were"), owner, t.route, maskValues(t.reason))
 		isLasting := t.recent >= lastingRefusals && s.Now.Sub(t.last) < refusalPause
 		hasUnseen := s.Now.Sub(t.lastUnseen) < refusalLifetime
 		if hasUnseen {
 			cause += " Requests to /v2 have succeeded without some of their messages, which QStash's libraries do not report."
 		}
 		s.Add(condition.Condition{
-			Kind: condition.MessagesRefused, Subject: condition.Subject{Type: condition.OfAccount, ID: id.String(), Account: uint64(id)},
+			Kind: condition.MessagesRefused, Subject: subjectOf(id),
 			Since: t.first, Count: t.count, Cause: cause, IsMinor: !isLasting && !hasUnseen,
 		})
 	}
 	return nil
+}
+
+// surveyed returns the name of an account, unless it is deleted or the survey is about another.
+func (e *Env) surveyed(s *condition.Survey, id engine.AccountID) (name string, isCovered bool) {
+	owner, err := e.Engine.Accounts().Get(id)
+	return owner.Name, err == nil && (s.Account == 0 || s.Account == uint64(id))
+}
+
+func subjectOf(id engine.AccountID) condition.Subject {
+	return condition.Subject{Type: condition.OfAccount, ID: id.String(), Account: uint64(id)}
 }

@@ -22,8 +22,8 @@ type Resource struct {
 	Routes  []*Route
 	Flags   Flags // the union of its routes' flags
 
-	node   *node
-	params []string // such as "id", in the order of the path
+	node, parent *node
+	params       []string // such as "id", in the order of the path
 }
 
 // A node is one element of a path.
@@ -54,15 +54,15 @@ func (rt *Router) add(d *Dialect, route *Route) {
 	if route.Scope == "" || (route.Scope == NoScope) != (route.Access == Public) {
 		panic("web: the route " + route.Method + " " + route.Path + " must declare its Scope, and NoScope is for public routes only")
 	}
-	n, params := &rt.root, []string(nil)
+	n, parent, params := &rt.root, &rt.root, []string(nil)
 	for element := range strings.SplitSeq(route.Path[1:], "/") {
 		if name, ok := strings.CutPrefix(element, "{"); ok {
 			params = append(params, strings.TrimRight(name, ".}"))
 		}
-		n = n.child(element)
+		n, parent = n.child(element), n
 	}
 	if n.resource == nil {
-		n.resource = &Resource{Index: len(rt.Resources), Dialect: d, Path: route.Path, node: n, params: params}
+		n.resource = &Resource{Index: len(rt.Resources), Dialect: d, Path: route.Path, node: n, parent: parent, params: params}
 		rt.Resources = append(rt.Resources, n.resource)
 	}
 	r := n.resource
@@ -157,6 +157,18 @@ func (n *node) match(path []byte, m *Match, params int) bool {
 	}
 	m.Resource, m.values[params] = n.tail.resource, path
 	return true
+}
+
+// AsItem returns the match in which a parameter takes the path's last element, although that is also a
+// fixed one. Its Resource is nil if there is none.
+func (m Match) AsItem() Match {
+	r := m.Resource
+	item := r.parent.param
+	if item == nil || item == r.node || item.resource == nil {
+		return Match{}
+	}
+	m.Resource, m.values[len(r.params)] = item.resource, []byte(r.Path[strings.LastIndexByte(r.Path, '/')+1:])
+	return m
 }
 
 // LastRawValue returns the value of the last parameter as the client wrote it.

@@ -2,6 +2,7 @@ package core
 
 import (
 	"errors"
+	"fmt"
 	"syscall"
 
 	"github.com/harepost/harepost/engine/fanout"
@@ -36,10 +37,16 @@ type diskFullError struct{}
 func (diskFullError) Error() string   { return "overloaded: the disk is full" }
 func (diskFullError) Unwrap() []error { return []error{ErrOverloaded, syscall.ENOSPC} }
 
-// explainRefusal names the disk if that is why the log has refused a command.
+// ErrBusy is the ErrOverloaded of too many sends, for which the gate or the log's queue has no space.
+var ErrBusy = fmt.Errorf("%w", ErrOverloaded)
+
+// explainRefusal says whether the disk or the load is why the log has refused a command.
 func (c *Core) explainRefusal(err error) error {
-	if errors.Is(err, ErrOverloaded) && c.Log.NoSpace() != nil {
+	switch {
+	case !errors.Is(err, ErrOverloaded):
+		return err
+	case c.Log.NoSpace() != nil:
 		return ErrDiskFull
 	}
-	return err
+	return ErrBusy
 }

@@ -2,6 +2,7 @@ package core
 
 import (
 	"context"
+	"time"
 
 	"github.com/harepost/harepost/engine/state"
 )
@@ -63,24 +64,60 @@ func (c *Core) Submit(ctx context.Context, term uint64, p Command) Result {
 // SubmitAll appends all commands or none. It passes each result to yield, in order, until yield
 // returns false.
 func (c *Core) SubmitAll(ctx context.Context, term uint64, batch []Command, yield func(int, Result) bool) {
+	appended, err := c.appendAll(term, batch)
+	for i := range batch {
+		if !yield(i, c.resultOf(ctx, appended, i, err)) {
+			return
+		}
+	}
+}
+
+// fullQueuePause is how long SubmitPart waits for space in the log's queue before it tries again.
+const fullQueuePause = 2 * time.Millisecond
+
+// SubmitPart is SubmitAll for a part of a batch, which a full queue must not refuse. It appends as many
+// commands as fit, and waits for space. Log.AppendLater would refuse all other senders meanwhile.
+// The waits cannot be canceled.
+func (c *Core) SubmitPart(term uint64, part []Command, yield func(int, Result)) {
+	for done, n := 0, len(part); done < len(part); n = min(n, len(part)-done) {
+		appended, err := c.appendAll(term, part[done:done+n])
+		switch isFull := err == ErrBusy; {
+		case isFull && n > 1:
+			n /= 2
+		case isFull:
+			time.Sleep(fullQueuePause)
+			n = len(part)
+		default:
+			for i := range n {
+				yield(done+i, c.resultOf(context.Background(), appended, i, err))
+			}
+			done += n
+		}
+	}
+}
+
+// appendAll appends all commands or none.
+func (c *Core) appendAll(term uint64, batch []Command) ([]Proposal, error) {
 	if len(batch) == 0 {
-		return
+		return nil, nil
 	}
 	appended := make([]Proposal, len(batch))
 	for i, p := range batch {
 		appended[i] = Proposal{p.Data, c.waiters.get(p.InMemory)}
 	}
-	err := c.explainRefusal(c.Log.AppendBatch(term, appended))
-	for i, p := range appended {
-		result := Result{Err: err}
-		w := p.Cookie.(*waiter)
-		if err == nil {
-			result = c.waiters.wait(ctx, w)
-		} else {
-			c.waiters.put(w)
-		}
-		if !yield(i, result) {
-			return
+	err := c.Log.AppendBatch(term, appended)
+	if err != nil {
+		for _, p := range appended {
+			c.waiters.put(p.Cookie.(*waiter))
 		}
 	}
+	return appended, c.explainRefusal(err)
+}
+
+// resultOf waits for the result of one command of appendAll, which has returned appended and err.
+func (c *Core) resultOf(ctx context.Context, appended []Proposal, i int, err error) Result {
+	if err != nil {
+		return Result{Err: err}
+	}
+	return c.waiters.wait(ctx, appended[i].Cookie.(*waiter))
 }

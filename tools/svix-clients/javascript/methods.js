@@ -157,6 +157,15 @@ equal((await awaitAttempt(transformed.id, 1, { text: "Order 7" })).status, 0);
 await scripts.patch("shop", "erp", { code: null });
 equal((await scripts.get("shop", "erp")).enabled, false);
 
+// Batches, which version 1.x lacks. No endpoint subscribes to these messages.
+if (library !== "svix1") {
+  const messages = [1, 2].map((order) => ({ eventType: "order.refunded", payload: { order }, tags: ["batch"] }));
+  await message.createBatch("shop", { messages }, { idempotencyKey: "batch" });
+  await message.createBatch("shop", { messages }, { idempotencyKey: "batch" });
+  await rejects(message.createBatch("shop", { messages: [...messages, { eventType: "a b", payload: {} }] }), { code: 422 });
+  equal((await message.list("shop", { tag: "batch", ...withContent })).data.map(({ payload }) => payload.order), [2, 1]);
+}
+
 // A customer's token. Version 1.x keeps the slash, and requests //api/v1.
 const customer = connect((await authentication.appPortalAccess("shop", {})).token, `${serverUrl}/`);
 equal(ids(await customer.endpoint.list("shop")), [erp.id]);

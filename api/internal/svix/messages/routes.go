@@ -13,6 +13,11 @@ func Routes() []rest.Route {
 		app      = "/app/{app}"
 		message  = app + "/msg/{msg}"
 		endpoint = app + "/endpoint/{endpoint}"
+
+		batchFlags = rest.LargeBody | rest.OwnIdempotency | web.ParsedOnce
+		batchRules = "A batch may have 10,000 messages and 16 MiB. One invalid message refuses it with 422, and overload with 503. The messages " +
+			"are accepted in their order, and are durable before the response. A used eventId makes a duplicate. A crash or a change of leader " +
+			"can leave a part stored; a repeat with the same Idempotency-Key or event ids stores the rest."
 	)
 	return append(pollRoutes(), []rest.Route{
 		{Method: "POST", Path: app + "/msg", Access: rest.Organization, Scope: web.Send, Handler: create, Flags: rest.OwnLookup | rest.OwnIdempotency | web.ParsedOnce, Doc: web.Doc{
@@ -21,6 +26,20 @@ func Routes() []rest.Route {
 				"account's rate limit. Another message under a used Idempotency-Key gets 409.",
 			Params: []string{"WithContent", "IdempotencyKey"}, In: "MessageIn", Out: web.Out(202, "Message", "The message"),
 			Responses: []string{"Conflict", "RateLimited", "StorageFull"},
+		}},
+		{Method: "POST", Path: app + "/msg/batch", Access: rest.Organization, Scope: web.Send, Handler: createBatch, Flags: batchFlags, Around: web.ReserveForwardedBatch, Doc: web.Doc{
+			ID: "createMessageBatch", Tag: "Messages", Summary: "Create many messages for an application",
+			Description: "Stores all messages or none, so every result has an id. A batch with more messages than the account may send in a minute gets " +
+				"400 with limit_reached. " + batchRules,
+			Params: []string{"IdempotencyKey"}, In: "MessageBatchIn", Out: web.Out(202, "MessageResults", "The id of each message"),
+			Responses: []string{"Conflict", "RateLimited", "StorageFull"},
+		}},
+		{Method: "POST", Path: "/msg/batch", Access: rest.Organization, Scope: web.Send, Handler: createBatch, Flags: batchFlags, Around: web.ReserveForwardedBatch, Doc: web.Doc{
+			ID: "createMessages", Tag: "Messages", Summary: "Create many messages for several applications",
+			Description: "A message whose application is missing or has moved fails alone. The account's rate limit and a disk that fills refuse the " +
+				"rest of the batch. So check each result. " + batchRules,
+			Params: []string{"IdempotencyKey"}, In: "AppMessageBatchIn", Out: web.Out(202, "MessageResults", "The result of each message"),
+			Responses: []string{"Conflict", "StorageFull"},
 		}},
 		{Method: "POST", Path: endpoint + "/send-example", Access: rest.Organization, Scope: web.Full, Handler: sendExample, Flags: rest.ActsOnEndpoint, Doc: web.Doc{
 			ID: "sendExample", Tag: "Messages", Summary: "Send an example",

@@ -9,10 +9,18 @@ import (
 	"github.com/harepost/harepost/api/internal/fields"
 	"github.com/harepost/harepost/api/internal/jsondec"
 	"github.com/harepost/harepost/api/internal/problem"
+	"github.com/harepost/harepost/api/internal/web"
 )
 
 // maxMembers bounds the memory for one parsed object or list. Payloads are not parsed this way.
 const maxMembers = 4096
+
+// MaxBodyBytes returns the limit of an account's ordinary request, and of one message in a batch. The
+// budgets are sized for the larger of RequestBytes and BatchBytes.
+func MaxBodyBytes(e *web.Env) int {
+	const usualBytes = 2 << 20
+	return max(e.RequestBytes, min(usualBytes, e.BatchBytes))
+}
 
 // Body parses the request's body, which must be a JSON object. Its errors and unknown fields go to Err.
 func (c *Call) Body() *fields.Object { return c.ParseBody(c.HTTP.PostBody()) }

@@ -125,17 +125,23 @@ func Translate(err error) error {
 	return err
 }
 
-// WriteError writes err if it is an Error. Otherwise it writes p, the server's general response to
-// err, in the shape of an Error.
-func WriteError(ctx *fasthttp.RequestCtx, err error, p *problem.Problem) {
+// ErrorOf returns err if it is an Error. Otherwise it returns p, the server's general response to err, in
+// the shape of an Error. The result has its code.
+func ErrorOf(err error, p *problem.Problem) Error {
 	e, ok := errors.AsType[*Error](err)
 	if !ok {
 		e = &Error{Status: p.Status, Detail: p.Error()}
 	}
+	return Error{e.Status, cmp.Or(e.Code, codeOfStatus[e.Status], "generic_error"), e.Detail, e.Violations}
+}
+
+// WriteError writes ErrorOf(err, p).
+func WriteError(ctx *fasthttp.RequestCtx, err error, p *problem.Problem) {
+	e := ErrorOf(err, p)
 	body := struct {
 		Code   string `json:"code,omitzero"`
 		Detail any    `json:"detail"`
-	}{cmp.Or(e.Code, codeOfStatus[e.Status], "generic_error"), e.Detail}
+	}{e.Code, e.Detail}
 	if e.Status == fasthttp.StatusUnprocessableEntity {
 		body.Code, body.Detail = "", e.Violations
 	}

@@ -16,9 +16,10 @@ type Route struct {
 	Access  Access // all that the token needs
 	Scope   web.Scope
 	Handler Handler
-	Outer   func(*web.Call, web.Handler) error // see web.Route
 	Flags   web.Flags
 	Doc     web.Doc
+
+	Around, Outer func(*web.Call, web.Handler) error // see web.Route
 }
 
 // The flags of routes.

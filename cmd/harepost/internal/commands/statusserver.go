@@ -113,7 +113,7 @@ func (s *survey) readMetrics(base string, h *http.Client) (hasSources bool) {
 		} else if wantsAll && !k.Local {
 			s.hasTotals = true
 		}
-		if k.Severity == condition.Warning && severity == string(condition.Notice) && k != condition.MessagesRefused && !k.Local { // these are customers'
+		if k.Severity == condition.Warning && severity == string(condition.Notice) && k != condition.MessagesRefused && k != condition.Overloaded && !k.Local { // these are customers'
 			n, _ := strconv.Atoi(total)
 			if wantsAll && !s.hasList {
 				s.customerTotal += n

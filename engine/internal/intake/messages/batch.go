@@ -1,141 +1,187 @@
 package messages
 
 import (
+	"cmp"
 	"context"
+	"encoding/binary"
+	"errors"
 	"time"
 
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/limits/admission"
-	"github.com/harepost/harepost/internal/tracing"
+	"github.com/harepost/harepost/engine/internal/objects/catalog"
 )
 
-// A Request is one message of a batch, with the arguments of [Service.Create].
+// A Request is one message of a batch, with the arguments of [Service.Create] and its result.
 type Request struct {
-	App         string
-	Message     *fanout.Message
-	Retention   time.Duration
+	App       string
+	Message   fanout.Message
+	Retention time.Duration
+
+	// A source sets these two. Wrap returns the command to commit in place of cmd.
 	Idempotency *[16]byte
+	Wrap        func(cmd []byte) []byte
 
-	Wrap func(cmd []byte) []byte // returns the command to commit in place of cmd
-	Err  error                   // set by CreateBatch; nil also for a duplicate
+	ID          fanout.ID // of the message that was created or repeated
+	IsDuplicate bool
+	Err         error
 }
 
-// CreateBatch creates messages in order, and returns when they are durable. Many share one append to
-// the log. If the rate limit or the gate refuses one, it refuses the later ones too.
+// BatchOptions are the options of [Service.CreateBatch].
+type BatchOptions struct {
+	// IsWhole checks all messages first, and refuses the batch for any of them. After that only a failure,
+	// such as the loss of leadership, can leave the batch stored in part.
+	IsWhole bool
+
+	// Idempotency, unless it is nil, identifies the batch. Each message is stored with a key that follows
+	// from it and the message's index, so a repeat creates only the messages that are missing.
+	Idempotency *[16]byte
+}
+
+// CreateBatch creates messages in order, and returns when they are durable. Many share one append to the
+// log. A message with a used event id is a duplicate. If the rate limit or a full disk refuses a message,
+// it refuses the later ones too.
 //
-// Its caller keeps what is refused, so a message under a used idempotency key also gets
-// [fanout.ErrConflict] if the first has no payload left to compare.
-func (s *Service) CreateBatch(ctx context.Context, term uint64, a account.ID, requests []*Request) {
-	defer s.creations.begin().Done()
-	b := batch{service: s, term: term, account: a}
-	refusal := s.opts.Intake.Admit(a)
-	for _, r := range requests {
-		r.Err = refusal
-		if refusal != nil {
-			continue
+// An error means that nothing was stored. If one message is its cause, that request has the error too.
+func (s *Service) CreateBatch(ctx context.Context, a account.ID, requests []Request, o BatchOptions) error {
+	b := batch{service: s, term: s.core.Term(), account: a, requests: requests, BatchOptions: o}
+	return b.run(ctx)
+}
+
+// CreateFromSource is CreateBatch for a source, within its term. Each request gets its result.
+//
+// A source keeps what is refused. So a used event id is an error, and so is a used idempotency key if
+// the first message has no payload left to compare.
+func (s *Service) CreateFromSource(ctx context.Context, term uint64, a account.ID, requests []Request) {
+	b := batch{service: s, term: term, account: a, requests: requests, isFromSource: true}
+	if err := b.run(ctx); err != nil {
+		for i := range requests {
+			requests[i].Err = err
 		}
-		app, err := s.catalog.View(a, r.App)
-		r.Err = err
-		if err != nil {
-			continue
-		}
-		d := &draft{account: a, app: app.ID, message: *r.Message, retention: r.Retention, idempotency: r.Idempotency, types: app.Types}
-		d.needsProof, d.moved = true, checkMoved(&app.App)
-		d.choose(&app.Endpoints, s.core)
-		if !b.fits(d) {
-			refusal = b.createPart(ctx)
-		}
-		if refusal == nil {
-			refusal = s.opts.Intake.TakeToken(a)
-		}
-		r.Err = refusal
-		if refusal == nil {
-			b.add(item{Request: r, draft: d, span: s.beginTrace(d)})
-		}
-	}
-	_ = b.createPart(ctx) // the requests have its error
-	for _, r := range requests {
-		s.opts.Intake.CountOverload(r.Err)
 	}
 }
 
-type item struct {
-	*Request
-	draft *draft
-	span  *tracing.Span // nil unless it is sampled
-}
-
-// A batch holds the part of the requests that passes the gate together.
+// A batch holds the state of one call that creates many messages.
 type batch struct {
-	service *Service
-	term    uint64
-	account account.ID
+	BatchOptions
+	service      *Service
+	term         uint64
+	account      account.ID
+	requests     []Request
+	isFromSource bool
 
-	part              []item
-	deliveries, bytes int
-
-	prepared []item // those that hold their keys, and wait for commit
-	commands []core.Command
+	passage *admission.Passage
+	refusal error // of all further messages
+	part    part
 }
 
-func (b *batch) fits(d *draft) bool {
-	return admission.UnitsOf(b.deliveries+max(len(d.endpoints), 1), b.bytes+len(d.message.Payload)) <= admission.MaxPartUnits
-}
-
-func (b *batch) add(it item) {
-	b.part = append(b.part, it)
-	b.deliveries, b.bytes = b.deliveries+max(len(it.draft.endpoints), 1), b.bytes+len(it.draft.message.Payload)
-}
-
-// createPart creates the messages of the part, and begins the next. It returns the gate's refusal.
-func (b *batch) createPart(ctx context.Context) error {
-	s, part, units := b.service, b.part, admission.UnitsOf(b.deliveries, b.bytes)
-	b.part, b.deliveries, b.bytes = nil, 0, 0
-	if len(part) == 0 {
-		return nil
-	}
-	permit, err := s.opts.Gate.Enter(ctx, b.account, units)
-	if err != nil {
-		for _, it := range part {
-			it.Err = err
-			s.endTrace(it.span, it.draft, fanout.ID{}, false, err)
+func (b *batch) run(ctx context.Context) (err error) {
+	s := b.service
+	defer func() {
+		for i := range b.requests {
+			s.opts.Intake.CountOverload(cmp.Or(err, b.requests[i].Err))
 		}
+	}()
+	if b.Idempotency != nil {
+		key := core.IdempotencyKey{Account: b.account, Hash: *b.Idempotency}
+		if err := s.core.Keys.Lock(ctx, key); err != nil {
+			return core.WaitError(err)
+		}
+		defer s.core.Keys.Unlock(key)
+	}
+	if err := b.enter(ctx); err != nil {
 		return err
 	}
-	defer s.opts.Gate.Leave(permit)
-	for _, it := range part {
-		// A batch that waited for a key while it held others could deadlock, even with itself.
-		cmd, repeated, err := s.prepare(ctx, it.draft, b.commit)
-		if cmd != nil {
-			cmd = it.Wrap(cmd)
-			err = s.fits(cmd)
-		}
-		it.Err = err
-		if err != nil || cmd == nil {
-			s.release(it.draft)
-			s.endTrace(it.span, it.draft, repeated.ID, err == nil, err)
-			continue
-		}
-		s.core.Space.Charge(len(cmd))
-		b.prepared, b.commands = append(b.prepared, it), append(b.commands, core.Command{Data: cmd})
+	defer b.passage.Leave()
+	defer s.creations.begin().Done()
+	if err := b.check(); err != nil {
+		return err
 	}
-	b.commit()
+	for i := range b.requests {
+		if !b.requests[i].IsDuplicate {
+			b.add(ctx, i)
+		}
+	}
+	b.createPart(ctx)
 	return nil
 }
 
-// commit appends the prepared messages, waits until they are applied, and releases their keys.
-func (b *batch) commit() {
-	s := b.service
-	s.core.SubmitAll(context.Background(), b.term, b.commands, func(i int, r core.Result) bool {
-		it := b.prepared[i]
-		if it.Err = r.Failure(); it.Err == nil {
-			s.count(it.draft)
+// enter waits until the batch may begin.
+func (b *batch) enter(ctx context.Context) (err error) {
+	if err := b.service.opts.Intake.Admit(b.account); err != nil {
+		return err
+	}
+	bytes := 0
+	for i := range b.requests {
+		bytes += len(b.requests[i].Message.Payload)
+	}
+	b.passage, err = b.service.opts.Gate.EnterBatch(ctx, b.account, len(b.requests), bytes)
+	return err
+}
+
+// check finds the messages that the batch's idempotency has stored, and what refuses the whole batch.
+func (b *batch) check() error {
+	if b.Idempotency == nil && !b.IsWhole {
+		return nil
+	}
+	var d draft
+	fresh := 0
+	for i := range b.requests {
+		r := &b.requests[i]
+		if r.Err = b.checkMessage(i, &d); r.Err != nil {
+			return r.Err
 		}
-		s.release(it.draft)
-		s.endTrace(it.span, it.draft, it.draft.message.ID, false, it.Err)
-		return true
-	})
-	b.prepared, b.commands = nil, nil
+		if !r.IsDuplicate {
+			fresh++
+		}
+	}
+	if !b.IsWhole {
+		return nil
+	}
+	return b.service.opts.Intake.TakeTokens(b.account, fresh)
+}
+
+// checkMessage is check for one message. d is a scratch value.
+func (b *batch) checkMessage(i int, d *draft) error {
+	s, r := b.service, &b.requests[i]
+	endpoints, err := b.draft(i, d)
+	if errors.Is(err, fanout.ErrNotFound) && !b.IsWhole {
+		return nil // add refuses only this message
+	} else if err != nil {
+		return err
+	}
+	if b.Idempotency != nil {
+		first, found, err := s.findDuplicate(core.IdempotencyKey{Account: b.account, Hash: *d.idempotency}, d)
+		if found || err != nil {
+			r.ID, r.IsDuplicate = first.ID, found
+			return err
+		}
+	}
+	if !b.IsWhole {
+		return nil
+	}
+	d.choose(endpoints, s.core)
+	return cmp.Or(d.moved, d.refusal, s.checkSize(d))
+}
+
+// draft sets d to the message of a request, and returns the endpoints to choose from.
+func (b *batch) draft(i int, d *draft) (*catalog.EndpointList, error) {
+	r := &b.requests[i]
+	app, err := b.service.catalog.View(b.account, r.App)
+	if err != nil {
+		return nil, err
+	}
+	*d = draft{
+		account: b.account, app: app.ID, message: r.Message, retention: r.Retention, idempotency: r.Idempotency,
+		types: app.Types, moved: checkMoved(&app.App), needsProof: b.isFromSource,
+	}
+	if b.Idempotency != nil {
+		// The keys of a batch are neighbours, which Pebble inserts faster than scattered ones.
+		key := *b.Idempotency
+		binary.BigEndian.PutUint32(key[12:], uint32(i))
+		d.idempotency, d.isKeyNew = &key, true
+	}
+	return &app.Endpoints, nil
 }

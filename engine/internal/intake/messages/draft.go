@@ -37,6 +37,7 @@ type draft struct {
 	types *catalog.TypeCounter // of the application, or nil
 
 	needsProof bool // it is no duplicate of a message whose payload is gone
+	isKeyNew   bool // its batch has looked its idempotency up, and holds a key that covers it
 
 	holdsKey, holdsEventID bool // see Service.prepare
 }

@@ -22,7 +22,8 @@ import (
 // The gate counts units. A small send takes one, and a large send or a part of a batch takes more;
 // see UnitsOf. Accounts share the units:
 //
-//   - Accounts with queued sends take turns. Each account's sends enter in order of arrival.
+//   - Accounts with queued sends take turns. Each account's sends enter in order of arrival. Batches
+//     differ; see [Passage].
 //   - While several accounts send, each holds at most an equal part of the units, or a quarter if
 //     that is more. This bounds how long it delays the others in the log and on the CPU.
 //   - The reserve is for accounts that hold less than an equal part. A light sender therefore
@@ -36,7 +37,8 @@ type Gate struct {
 	maxWaiting int // bound on waiting
 
 	throttle throttle
-	full     atomic.Bool // waiting has reached maxWaiting; written under mu
+	full     atomic.Bool  // waiting has reached maxWaiting; written under mu
+	inLine   atomic.Int64 // batches that wait in a share's line
 
 	mu      sync.Mutex
 	free    int // units, including the reserve; an account's first send may overdraw them
@@ -70,9 +72,7 @@ const (
 	sendsPerProcessor = 64
 )
 
-// MaxPartUnits bounds the part of a batch that is committed together: 512 small sends. A frame
-// holding all of a large batch would delay every send behind it.
-const MaxPartUnits = 32
+var errNotAdmitted = fmt.Errorf("%w: not admitted in time", core.ErrBusy)
 
 // DefaultSendsAtOnce returns the default size of a gate on this machine.
 func DefaultSendsAtOnce() int {
@@ -107,25 +107,39 @@ func (g *Gate) init(sendsAtOnce int) {
 }
 
 // Enter waits until the account may take the units. The caller must pass the permit to Leave. The
-// error wraps ErrOverloaded.
+// error wraps ErrBusy.
 func (g *Gate) Enter(ctx context.Context, a account.ID, units int) (Permit, error) {
-	held := g.throttle.holds(a)
-	g.mu.Lock()
-	s := g.shareOf(a)
-	if held && g.limit > 0 { // throttling may have ended meanwhile
-		g.hold(s)
-	}
+	return g.enter(ctx, a, units, gateWait, false)
+}
+
+// enter is Enter for a send or a new batch, with its longest wait.
+func (g *Gate) enter(ctx context.Context, a account.ID, units int, patience time.Duration, isBatch bool) (Permit, error) {
+	s := g.lockShare(a)
 	if s.first == nil && !s.held && g.fits(s, units) {
 		g.admit(s, units)
 		g.mu.Unlock()
 		return Permit{share: s, units: units}, nil
 	}
 	w, err := g.queue(s, units)
+	if isBatch {
+		s.newBatch = w
+	}
 	g.mu.Unlock()
 	if err != nil {
 		return Permit{}, err
 	}
-	return g.wait(ctx, w)
+	return g.wait(ctx, w, patience)
+}
+
+// lockShare locks the gate and returns an account's share, which it pauses if the throttle asks for that.
+func (g *Gate) lockShare(a account.ID) *share {
+	held := g.throttle.holds(a)
+	g.mu.Lock()
+	s := g.shareOf(a)
+	if held && g.limit > 0 { // throttling may have ended meanwhile
+		g.hold(s)
+	}
+	return s
 }
 
 // fits reports whether the account may take that many more units now.
@@ -150,11 +164,15 @@ func (g *Gate) admit(s *share, units int) {
 func (g *Gate) Leave(p Permit) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	s := p.share
-	s.inside -= p.units
-	g.free += p.units
-	g.pruneShare(s)
+	g.release(p)
+	g.pruneShare(p.share)
 	g.grant()
+}
+
+// release undoes admit.
+func (g *Gate) release(p Permit) {
+	p.share.inside -= p.units
+	g.free += p.units
 }
 
 // grant admits the queued sends that fit, visiting the accounts in turn.
@@ -176,18 +194,18 @@ func (g *Gate) grant() {
 	}
 }
 
-// wait blocks until w is admitted or refused, gateWait passes, or ctx ends.
-func (g *Gate) wait(ctx context.Context, w *queuedSend) (Permit, error) {
-	timeout := time.NewTimer(gateWait)
+// wait blocks until w is admitted or refused, its patience passes, or ctx ends.
+func (g *Gate) wait(ctx context.Context, w *queuedSend, patience time.Duration) (Permit, error) {
+	timeout := time.NewTimer(patience)
 	defer timeout.Stop()
 	var err error
 	select {
 	case admitted := <-w.admitted:
 		return w.outcome(admitted)
 	case <-timeout.C:
-		err = fmt.Errorf("%w: not admitted within %s", core.ErrOverloaded, gateWait)
+		err = errNotAdmitted
 	case <-ctx.Done():
-		err = fmt.Errorf("%w: %w", core.ErrOverloaded, ctx.Err())
+		err = fmt.Errorf("%w: %w", core.ErrBusy, ctx.Err())
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -216,9 +234,9 @@ func (g *Gate) pauseAbove(limit int) {
 	g.grant()
 }
 
-// Queued returns the number of queued sends.
+// Queued returns the number of sends and batches that wait.
 func (g *Gate) Queued() int {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	return g.waiting
+	return g.waiting + int(g.inLine.Load())
 }

@@ -402,7 +402,7 @@ func TestGateAdmissionWinsOverCancellation(t *testing.T) {
 			t.Fatal(err)
 		}
 		g.Leave(first)
-		second, err := g.wait(gone, w)
+		second, err := g.wait(gone, w, gateWait)
 		if err != nil {
 			t.Fatalf("an admitted send was refused: %v", err)
 		}

@@ -36,14 +36,20 @@ const tokenParts = int64(time.Minute)
 // bucket within an int64.
 const MaxRatePerMinute = 50_000_000
 
-// Take takes a token and returns 0, or returns the time until one is available.
-func (l *Limiter) Take(a account.ID, now time.Time) time.Duration {
-	_, wait := l.TakeUpTo(a, 1, now)
+// Take takes n tokens and returns 0, or takes none and returns the time until there are n. More than
+// a minute's tokens are never there.
+func (l *Limiter) Take(a account.ID, n int, now time.Time) time.Duration {
+	_, wait := l.take(a, n, n, now)
 	return wait
 }
 
 // TakeUpTo takes up to n tokens. If it takes fewer, wait is the time until the next token.
 func (l *Limiter) TakeUpTo(a account.ID, n int, now time.Time) (taken int, wait time.Duration) {
+	return l.take(a, 1, n, now)
+}
+
+// take takes from least to n tokens, or none. If it takes fewer than n, wait is the time until there are least.
+func (l *Limiter) take(a account.ID, least, n int, now time.Time) (taken int, wait time.Duration) {
 	rate := int64(min(l.rate(a), MaxRatePerMinute))
 	if rate <= 0 {
 		return n, 0
@@ -51,10 +57,12 @@ func (l *Limiter) TakeUpTo(a account.ID, n int, now time.Time) (taken int, wait 
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	b := l.bucket(a, rate, now)
-	taken = int(min(int64(n), b.parts/tokenParts))
+	if b.parts >= int64(least)*tokenParts {
+		taken = int(min(int64(n), b.parts/tokenParts))
+	}
 	b.parts -= int64(taken) * tokenParts
 	if taken < n {
-		wait = time.Duration((tokenParts - b.parts + rate - 1) / rate)
+		wait = time.Duration((int64(least)*tokenParts - b.parts + rate - 1) / rate)
 	}
 	return taken, wait
 }

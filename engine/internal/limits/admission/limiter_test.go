@@ -27,10 +27,10 @@ func TestRateLimitWaitIsExact(t *testing.T) {
 			if wait <= 0 {
 				t.Fatalf("%d a minute: an empty bucket gives no wait", perMinute)
 			}
-			if again := l.Take(1, now.Add(wait-1)); again != 1 {
+			if again := l.Take(1, 1, now.Add(wait-1)); again != 1 {
 				t.Fatalf("%d a minute: a nanosecond before the %s are over the wait is %s", perMinute, wait, again)
 			}
-			if again := l.Take(1, now.Add(wait)); again != 0 {
+			if again := l.Take(1, 1, now.Add(wait)); again != 0 {
 				t.Fatalf("%d a minute: after %s there is a further wait of %s", perMinute, wait, again)
 			}
 			now = now.Add(wait)
@@ -74,10 +74,10 @@ func TestRateLimitSurvivesAClockSetBack(t *testing.T) {
 	l, now := limiterOf(60), time.Now()
 	l.TakeUpTo(1, 60, now)
 	back := now.Add(-time.Hour)
-	if wait := l.Take(1, back); wait != time.Second {
+	if wait := l.Take(1, 1, back); wait != time.Second {
 		t.Errorf("an hour back: a wait of %s", wait)
 	}
-	if wait := l.Take(1, back.Add(time.Second)); wait != 0 {
+	if wait := l.Take(1, 1, back.Add(time.Second)); wait != 0 {
 		t.Errorf("a second later there is a further wait of %s", wait)
 	}
 }
@@ -86,10 +86,10 @@ func TestRateLimitSurvivesAClockSetBack(t *testing.T) {
 func TestRateLimitForgetsIdleAccounts(t *testing.T) {
 	l, now := limiterOf(60), time.Now()
 	for a := range account.ID(1000) {
-		l.Take(a+1, now)
+		l.Take(a+1, 1, now)
 	}
 	now = now.Add(2 * time.Minute)
-	l.Take(5000, now)
+	l.Take(5000, 1, now)
 	if n := len(l.buckets); n != 1 {
 		t.Errorf("%d buckets are kept for one account that sends", n)
 	}

@@ -17,6 +17,9 @@ type share struct {
 	first, last *queuedSend // the queue, in order of arrival
 	length      int
 
+	line     chan struct{} // holds a value while one new batch enters; nil before the first batch
+	newBatch *queuedSend   // that batch while it is queued
+
 	held       bool   // paused by the throttle
 	prev, next *share // ring of unpaused shares with queued sends; nil outside it
 }
@@ -33,7 +36,7 @@ type queuedSend struct {
 // outcome converts the gate's decision into the result of Enter.
 func (w *queuedSend) outcome(admitted bool) (Permit, error) {
 	if !admitted {
-		return Permit{}, fmt.Errorf("%w: the account has too many sends waiting for admission", core.ErrOverloaded)
+		return Permit{}, fmt.Errorf("%w: the account has too many sends waiting for admission", core.ErrBusy)
 	}
 	return Permit{share: w.share, units: w.units, Waited: true}, nil
 }
@@ -71,7 +74,7 @@ func (g *Gate) pruneShare(s *share) {
 	}
 }
 
-func (s *share) empty() bool { return s.inside == 0 && s.first == nil }
+func (s *share) empty() bool { return s.inside == 0 && s.first == nil && len(s.line) == 0 }
 
 // Tidy deletes the shares of accounts that sent nothing since the last call. This raises the limit
 // of the other accounts.
@@ -101,14 +104,8 @@ func (g *Gate) queue(s *share, units int) (*queuedSend, error) {
 		w.admitted <- false
 		g.pruneShare(longest)
 	}
-	w := &queuedSend{share: s, units: units, admitted: make(chan bool, 1), waits: true, prev: s.last}
-	if s.last == nil {
-		s.first = w
-	} else {
-		s.last.next = w
-	}
-	s.last = w
-	s.length++
+	w := &queuedSend{share: s, units: units, admitted: make(chan bool, 1), waits: true}
+	s.push(w)
 	g.waiting++
 	g.full.Store(g.waiting >= g.maxWaiting)
 	g.enlist(s)
@@ -120,7 +117,7 @@ func (g *Gate) queueFull(queued int) error {
 	if g.waiting < g.maxWaiting || g.longest().length > queued+1 {
 		return nil
 	}
-	return fmt.Errorf("%w: %d sends are waiting for admission, %d of them from this account", core.ErrOverloaded, g.waiting, queued)
+	return fmt.Errorf("%w: %d sends are waiting for admission, %d of them from this account", core.ErrBusy, g.waiting, queued)
 }
 
 // Refusal returns an error if Enter would refuse any send of the account immediately.
@@ -150,6 +147,32 @@ func (g *Gate) longest() *share {
 // remove takes a send out of its queue.
 func (g *Gate) remove(w *queuedSend) {
 	s := w.share
+	s.unlink(w)
+	w.waits = false
+	if s.newBatch == w {
+		s.newBatch = nil
+	}
+	g.waiting--
+	g.full.Store(false)
+	if s.first == nil {
+		g.delist(s)
+	}
+}
+
+// push adds w to the end of the queue.
+func (s *share) push(w *queuedSend) {
+	w.prev = s.last
+	if s.last == nil {
+		s.first = w
+	} else {
+		s.last.next = w
+	}
+	s.last = w
+	s.length++
+}
+
+// unlink undoes push.
+func (s *share) unlink(w *queuedSend) {
 	if w.prev == nil {
 		s.first = w.next
 	} else {
@@ -160,13 +183,8 @@ func (g *Gate) remove(w *queuedSend) {
 	} else {
 		w.next.prev = w.prev
 	}
-	w.prev, w.next, w.waits = nil, nil, false
+	w.prev, w.next = nil, nil
 	s.length--
-	g.waiting--
-	g.full.Store(false)
-	if s.first == nil {
-		g.delist(s)
-	}
 }
 
 // hold pauses an account's sends.
