@@ -214,3 +214,52 @@ func TestMessageIsRetriedOnlyWithAKey(t *testing.T) {
 	sent, err := serve(t, busy, accepted).client(o).SendMessage(t.Context(), "shop", m)
 	same(t, sent.ID, err, "msg_1")
 }
+
+func TestMessageBatchHasAResultForEachMessage(t *testing.T) {
+	c, operator := newShop(t)
+	message := func(app, eventID string) client.BatchMessage {
+		return client.BatchMessage{App: app, NewMessage: client.NewMessage{EventType: "paid", EventID: eventID, Payload: strings.NewReader(`{"a":"<"}`)}}
+	}
+	first, err := c.SendMessages(t.Context(), client.MessageBatch{Messages: []client.BatchMessage{message("shop", "a"), message("gone", "b")}})
+	must.NoError(t, errors.Join(err, first[0].Err))
+	wantError(t, first[1].Err, client.ErrNotFound, "gone")
+	m, err := c.Message(t.Context(), "shop", "a")
+	same(t, []string{m.ID, string(m.Payload)}, err, []string{first[0].ID, `{"a":"<"}`})
+	again, err := operator.SendMessages(t.Context(), client.MessageBatch{Messages: []client.BatchMessage{message("shop", "a")}})
+	same(t, []any{again[0].ID, again[0].Duplicate}, err, []any{m.ID, true})
+
+	_, err = c.SendMessages(t.Context(), client.MessageBatch{Messages: []client.BatchMessage{message("shop", "c"), message("shop", "no spaces")}})
+	wantError(t, err, client.ErrInvalid, "[1].eventId")
+	keyed := message("shop", "")
+	keyed.IdempotencyKey = "k"
+	if _, err = c.SendMessages(t.Context(), client.MessageBatch{Messages: []client.BatchMessage{keyed}}); err == nil {
+		t.Error("a message's own idempotency key was dropped")
+	}
+}
+
+func TestMessageBatchIsRetriedOnlyIfThatIsSafe(t *testing.T) {
+	limited := response{status: 202, body: `{"results":[{"id":"msg_1"},{"status":429,"code":"rate_limited","detail":"later"}]}`}
+	accepted := response{status: 202, body: `{"results":[{"id":"msg_1","duplicate":true},{"id":"msg_2"}]}`}
+	m := client.BatchMessage{App: "shop", NewMessage: client.NewMessage{EventType: "paid", Payload: struct{}{}}}
+	batch, o := client.MessageBatch{Messages: []client.BatchMessage{m, m}}, client.Options{Retries: 1, RetryDelay: time.Nanosecond}
+	results, err := serve(t, limited).client(o).SendMessages(t.Context(), batch)
+	must.NoError(t, err)
+	wantError(t, results[1].Err, client.ErrRateLimited, "later")
+	batch.IdempotencyKey = "k"
+	results, err = serve(t, limited, accepted).client(o).SendMessages(t.Context(), batch)
+	same(t, []any{results[0].Duplicate, results[1].ID}, err, []any{false, "msg_2"})
+	results, err = serve(t, limited, limited).client(o).SendMessages(t.Context(), batch)
+	must.NoError(t, err)
+	wantError(t, results[1].Err, client.ErrRateLimited, "later")
+}
+
+// Its path is also that of the route for batches.
+func TestMessageWithTheEventIDBatchCanBeRead(t *testing.T) {
+	c, operator := newShop(t)
+	sent, err := c.SendMessage(t.Context(), "shop", client.NewMessage{EventType: "paid", EventID: "batch", Payload: struct{}{}})
+	must.NoError(t, err)
+	for _, reader := range []*client.Client{c, operator} {
+		m, err := reader.Message(t.Context(), "shop", "batch")
+		same(t, m.ID, err, sent.ID)
+	}
+}

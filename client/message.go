@@ -17,7 +17,7 @@ type NewMessage struct {
 	Payload   any    `json:"payload"` // must encode as a JSON object, or be an io.Reader of one
 
 	// EventID is your own id for the event, by which calls can name the message. A second message
-	// with it gets ErrConflict.
+	// with it gets ErrConflict, or is a duplicate in a batch.
 	EventID   string    `json:"eventId,omitempty"`
 	Channels  []string  `json:"channels,omitempty"`
 	Tags      []string  `json:"tags,omitempty"`
@@ -60,27 +60,47 @@ type MessageDelivery struct {
 // SendMessage returns once a message is durable. It is then delivered to each of the application's
 // endpoints that subscribes to it.
 func (c *Client) SendMessage(ctx context.Context, app string, m NewMessage) (Message, error) {
-	if m.IdempotencyKey == "" && c.options.GenerateKeys {
-		m.IdempotencyKey = "gen_" + rand.Text()
+	key, err := c.messageKey(m.IdempotencyKey)
+	if err != nil {
+		return Message{}, err
 	}
-	if !sendable(m.IdempotencyKey) {
-		return Message{}, fmt.Errorf("client: the idempotency key %q has a control character", m.IdempotencyKey)
+	in, err := requestOf(m)
+	if err != nil {
+		return Message{}, fmt.Errorf("client: %w", err)
 	}
+	var out Message
+	k := c.fanOutCall(http.MethodPost, fanOutPath("/app/%s/msg?with_content=false", app), in, &out)
+	k.idempotencyKey, k.retryable = key, key != ""
+	err = c.roundTrip(ctx, k)
+	out.Payload = nil // the server's placeholder
+	return out, err
+}
+
+// messageKey checks the idempotency key of a message or of a batch, and generates one if the options ask for that.
+func (c *Client) messageKey(key string) (string, error) {
+	if key == "" && c.options.GenerateKeys {
+		return "gen_" + rand.Text(), nil
+	}
+	if !sendable(key) {
+		return "", fmt.Errorf("client: the idempotency key %q has a control character", key)
+	}
+	return key, nil
+}
+
+// A messageRequest is a NewMessage as the API takes it.
+type messageRequest struct {
+	App string `json:"app,omitempty"`
+	NewMessage
+	Hours int64 `json:"payloadRetentionHours,omitzero"`
+}
+
+func requestOf(m NewMessage) (messageRequest, error) {
 	if content, isReader, err := readAll(m.Payload); err != nil {
-		return Message{}, fmt.Errorf("client: read the payload: %w", err)
+		return messageRequest{}, fmt.Errorf("read the payload: %w", err)
 	} else if isReader {
 		m.Payload = json.RawMessage(content)
 	}
-	in := struct {
-		NewMessage
-		Hours int64 `json:"payloadRetentionHours,omitzero"`
-	}{m, roundUp(m.PayloadRetention, time.Hour)}
-	var out Message
-	k := c.fanOutCall(http.MethodPost, fanOutPath("/app/%s/msg?with_content=false", app), in, &out)
-	k.idempotencyKey, k.retryable = m.IdempotencyKey, m.IdempotencyKey != ""
-	err := c.roundTrip(ctx, k)
-	out.Payload = nil // the server's placeholder
-	return out, err
+	return messageRequest{NewMessage: m, Hours: roundUp(m.PayloadRetention, time.Hour)}, nil
 }
 
 // Message returns one message with its payload, by its ID or its EventID.
