@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
+	"slices"
 
 	"github.com/harepost/harepost/bench"
 	"github.com/harepost/harepost/bench/harness"
@@ -19,6 +20,7 @@ type Messages struct {
 	Applications int        `name:"applications" placeholder:"N" full:"1000" quick:"100" range:"1..1000000" help:"Applications, each with one endpoint."`
 	Payload      load.Sizes `name:"payload" default:"300" help:"Payload size in bytes, as in bench throughput."`
 	Connections  int        `name:"connections" placeholder:"N" full:"256" quick:"64" range:"1..10000" help:"Connections of the generator, which runs a closed loop."`
+	Batch        int        `name:"batch" placeholder:"N" range:"0..10000" help:"Also measure batches of N messages for many applications, over 16 connections, and compare them with single messages."`
 	Aged         bool       `name:"aged" help:"Compare a store that holds 90 days of messages with a new one, instead of comparing with the forwarders."`
 	AgedMessages int        `name:"aged-messages" placeholder:"N" full:"450000" quick:"9000" range:"90..100000000" help:"Delivered messages of 300 bytes in the store of --aged."`
 	Inbox        bool       `name:"inbox" help:"Compare GitHub's signed requests to inboxes with messages of the same size, instead of comparing with the forwarders. Add --payload 2KiB for a typical size."`
@@ -35,10 +37,10 @@ func (m *Messages) Name() string { return "messages" }
 func (m *Messages) Complete() error {
 	bench.SetDefault(&m.ProfileDir, m.Profiles)
 	bench.SetDefault(&m.Rounds, bench.Sized(&m.Options, 1, 4))
-	hasInboxOrPolling, hasBoth := m.Inbox || m.Polling, m.Inbox && m.Polling
+	experiments := slices.DeleteFunc([]bool{m.Aged, m.Batch > 0, m.Inbox, m.Polling}, func(isGiven bool) bool { return !isGiven })
 	switch {
-	case m.Aged && hasInboxOrPolling || hasBoth:
-		return errors.New("bench: --aged, --inbox and --polling are separate experiments: give one")
+	case len(experiments) > 1:
+		return errors.New("bench: --aged, --batch, --inbox and --polling are separate experiments: give one")
 	case m.Polling && m.ProfileDir != "":
 		return errors.New("bench: --polling takes no profiles: remove --profile-dir")
 	case m.Inbox || m.Polling:
@@ -82,10 +84,43 @@ func (m *Messages) Execute(ctx context.Context, s *bench.Session) error {
 	if m.Inbox {
 		return m.compareInboxes(ctx, s, plans)
 	}
+	if m.Batch > 0 {
+		return m.compareBatches(ctx, s, plans)
+	}
 	if err := s.Interleave(ctx, plans...); err != nil {
 		return err
 	}
 	addStoreFindings(s, plans)
+	return nil
+}
+
+// batchConnections is the number of connections that send batches of messages.
+const batchConnections = 16
+
+// compareBatches measures each plan with single messages, and Harepost's also with batches.
+func (m *Messages) compareBatches(ctx context.Context, s *bench.Session, plans []bench.Plan) error {
+	s.AddSetting("connections with batches", batchConnections)
+	s.AddNote("A batch has one idempotency key, and its response latency covers all its messages.")
+	at := report.Load{Axis: "batch", Value: float64(m.Batch), Unit: "messages"}
+	var batches []bench.Plan
+	for _, p := range plans {
+		if p.Generator.Applications > 0 && p.System != report.Against { // that build may have no batches
+			p.Load, p.Generator.Batch, p.Generator.Connections = at, m.Batch, batchConnections
+			batches = append(batches, p)
+		}
+	}
+	if err := s.Interleave(ctx, slices.Concat(batches, plans)...); err != nil { // a system's first plan is profiled
+		return err
+	}
+	for _, b := range batches {
+		for _, p := range plans {
+			against := p.System
+			if p.System == b.System {
+				against = "single messages"
+			}
+			addRatios(s, b.System, "batches against "+against, s.Rounds(b.System, at), s.Rounds(p.System, p.Load))
+		}
+	}
 	return nil
 }
 
@@ -116,10 +151,14 @@ func addCostRatios(s *bench.Session, plans []bench.Plan, variant, comparison str
 	for _, p := range plans {
 		at := p.Load
 		at.Variant = variant
-		rounds, base := s.Rounds(p.System, at), s.Rounds(p.System, p.Load)
-		addRatio(s, p.System+": CPU per delivery, "+comparison, report.Lower, pairedRatios(rounds, base, metricOf(report.CPU)))
-		addRatio(s, p.System+": delivered/s, "+comparison, report.Higher, pairedRatios(rounds, base, metricOf(report.DeliveredRate)))
+		addRatios(s, p.System, comparison, s.Rounds(p.System, at), s.Rounds(p.System, p.Load))
 	}
+}
+
+// addRatios compares the CPU time and the rate of a system's rounds with those of base.
+func addRatios(s *bench.Session, system, comparison string, rounds, base []report.Round) {
+	addRatio(s, system+": CPU per delivery, "+comparison, report.Lower, pairedRatios(rounds, base, metricOf(report.CPU)))
+	addRatio(s, system+": delivered/s, "+comparison, report.Higher, pairedRatios(rounds, base, metricOf(report.DeliveredRate)))
 }
 
 // agedVariant labels the rounds on an aged store.

@@ -52,7 +52,9 @@ func saasSites() (sites []target.Site) {
 	} {
 		for _, site.Chain = range []target.Chain{target.ChainP384, target.ChainP384, target.ChainP256, target.ChainRSA} {
 			for _, site.Forgets = range []bool{false, false, true} {
-				sites = append(sites, site)
+				for _, site.Classical = range []bool{false, true} {
+					sites = append(sites, site)
+				}
 			}
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/harepost/harepost/client"
+	"github.com/harepost/harepost/cmd/harepost/internal/batchsend"
 	"github.com/harepost/harepost/cmd/harepost/internal/commands"
 	"github.com/harepost/harepost/cmd/harepost/internal/listen"
 	"github.com/harepost/harepost/cmd/harepost/internal/offline"
@@ -33,7 +34,7 @@ var jsonOutputs = map[string]struct {
 }{
 	"commands.BackupCmd.Run":        {"harepost backup", backup.Manifest{}},
 	"commands.StatusCmd.Run":        {"harepost status", commands.StatusReport{}},
-	"commands.batchSender.report":   {"harepost send --batch", commands.BatchOutcome{}},
+	"batchsend.sender.report":       {"harepost send --batch", batchsend.Outcome{}},
 	"commands.followDeliveries":     {"harepost deliveries list --follow", client.Summary{}},
 	"commands.variableFlags.print":  {"harepost qstash env|rotate", map[string]string{}},
 	"offline.CheckCmd.Run":          {"harepost check DIR", offline.CheckReport{}},

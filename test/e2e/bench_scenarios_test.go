@@ -66,6 +66,7 @@ func TestReleaseCheckBenchScenariosRun(t *testing.T) {
 	}
 	check("throughput", 3, "--connections", "4", "--sign", "--idempotency-keys")
 	check("messages", 3, "--connections", "4", "--applications", "10")
+	check("messages", 2, "--connections", "4", "--applications", "10", "--batch", "10", "--systems", "engine")
 	check("tracing", 2, "--connections", "4")
 	check("handling", 4, "--connections", "4", "--applications", "4", "--against-applications", "2")
 	check("hostile-scripts", 2, "--script", "index-of", "--rate", "50", "--healthy-scripts")

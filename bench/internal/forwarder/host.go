@@ -23,6 +23,8 @@ type host struct {
 	address  atomic.Pointer[address]
 	session  atomic.Pointer[tls.ClientSessionState]
 	verified atomic.Pointer[[sha256.Size]byte] // the hash of a certificate that was verified for name
+
+	usesMLKEM atomic.Bool // in its last handshake
 }
 
 // An address is the result of a lookup.
@@ -55,17 +57,22 @@ func (h *host) dial(resolver string, roots *x509.CertPool, now time.Time) (*conn
 	if err != nil {
 		return nil, errors.Join(err, raw.Close())
 	}
-	c := &conn{host: h, socket: socket, tls: tls.Client(socket, &tls.Config{
+	config := &tls.Config{
 		ServerName: h.name, NextProtos: []string{"http/1.1"}, ClientSessionCache: h,
 		InsecureSkipVerify: true, // verify takes its place
 		VerifyConnection:   func(s tls.ConnectionState) error { return h.verify(s.PeerCertificates, roots) },
 
 		DynamicRecordSizingDisabled: true, // one write for a request
-	})}
+	}
+	if h.usesMLKEM.Load() { // as in the server, this offer saves a P-384 key
+		config.CurvePreferences = []tls.CurveID{tls.X25519MLKEM768, tls.CurveP384}
+	}
+	c := &conn{host: h, socket: socket, tls: tls.Client(socket, config)}
 	if err := errors.Join(socket.SetDeadline(time.Now().Add(attemptWait)), c.tls.Handshake()); err != nil {
 		c.close()
 		return nil, err
 	}
+	h.usesMLKEM.Store(c.tls.ConnectionState().CurveID == tls.X25519MLKEM768)
 	return c, nil
 }
 

@@ -22,7 +22,7 @@ import (
 
 // These follow the server's transport.
 const (
-	maxIdle       = time.Minute
+	maxIdle       = 5 * time.Minute
 	sweepInterval = 5 * time.Second
 	attemptWait   = 15 * time.Second
 	maxAttempts   = 8

@@ -264,7 +264,7 @@ func (l *generator) sendsFrom(first uint32) int {
 	switch {
 	case l.options.Population != nil:
 		return l.writer.zipf.Endpoints(l.writer.zipf.application(first))
-	case l.options.Applications > 0:
+	case l.options.Applications > 0 && l.options.Batch == 0:
 		return len(l.options.Targets)
 	}
 	return max(l.options.Batch, 1)

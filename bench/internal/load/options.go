@@ -34,7 +34,7 @@ type Options struct {
 	Rate    Rate `json:"rate"`
 	Poisson bool `json:"poisson,omitempty"` // arrivals at random instead of evenly
 
-	Batch   int     `json:"batch,omitempty"` // sends per batch; 0: POST /v1/send
+	Batch   int     `json:"batch,omitempty"` // sends or messages per batch; 0: single ones
 	Payload Sizes   `json:"payload"`
 	Repeat  float64 `json:"repeat,omitempty"` // share of requests that repeat the previous one exactly
 	// OrderingKeys is the number of ordering keys, used round-robin.
@@ -106,8 +106,10 @@ func (o Options) validate() error {
 		return fmt.Errorf("bench: generator: batches of %d, want 1 to 50,000", o.Batch)
 	case o.Direct && (o.Batch > 0 || o.Repeat > 0):
 		return errors.New("bench: generator: a direct POST has no batches and no idempotency keys")
-	case o.sendsMessages() && (o.Direct || o.Batch > 0):
-		return errors.New("bench: generator: messages cannot be posted directly or in batches")
+	case o.sendsMessages() && o.Direct:
+		return errors.New("bench: generator: messages cannot be posted directly")
+	case o.sendsMessages() && o.Batch > 0 && (o.Population != nil || len(o.Inboxes) > 0 || len(o.Targets) > 1):
+		return errors.New("bench: generator: messages in batches need applications with one endpoint each")
 	case o.OrderingKeys < 0:
 		return fmt.Errorf("bench: generator: %d ordering keys, want 0 or more", o.OrderingKeys)
 	case !(o.Repeat >= 0 && o.Repeat < 1):

@@ -113,6 +113,9 @@ func (w *requestWriter) write(b []byte, first uint32, count int, due clock.Momen
 		payload = w.options.Payload.of(number)
 		b = mark.AppendPayload(b, payload, mark.Mark{Sequence: number})
 		head = append(w.appendInboxHead(b[:0], m), w.signed[number]...)
+	case w.options.sendsMessages() && w.options.Batch > 0:
+		b, payload = w.appendMessageBatch(b, m, count)
+		head = w.appendMessageHead(b[:0], m)
 	case w.options.sendsMessages():
 		payload = w.options.Payload.of(first)
 		b = w.appendMessageBody(b, m, payload)

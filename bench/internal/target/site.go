@@ -21,6 +21,8 @@ type Site struct {
 	Announces bool
 	// Forgets disables the resumption of TLS sessions.
 	Forgets bool
+	// Classical leaves out the key exchanges with ML-KEM, as OpenSSL 3.0 does.
+	Classical bool
 }
 
 // A site is a Site that is ready to serve.
@@ -80,6 +82,9 @@ func (s *sites) newSite(k Site, i *issuer) site {
 			return s.certificate(endpointConnOf(hello.Conn).lane)
 		},
 	}}
+	if k.Classical {
+		ready.tls.CurvePreferences = []tls.CurveID{tls.X25519, tls.CurveP256, tls.CurveP384, tls.CurveP521}
+	}
 	if k.Announces {
 		ready.keepAlive = fmt.Sprintf("timeout=%d", k.Idle/time.Second)
 	}
