@@ -95,6 +95,7 @@ func TestMalformedMessageRefusesItsBatchAndIsNamed(t *testing.T) {
 		s.do("POST", path, key, `{"messages":[`+good+`]}x`).wantParts(422, "jsondecode")
 		s.do("POST", path, key, messageBatch(good, good, good, good)).wantCode(413, "payload_too_large", "--max-batch-sends")
 	}
+	s.do("POST", shopBatchPath, key, messageBatch(`{"event_type":"a","payload":{}}`, `{}`)).wantParts(422, `Otherwise remove it","type":"value_error"},{"loc":["body","messages","[1]"`)
 	s.do("POST", anyBatchPath, key, messageBatch(numbered(0, 1, "")...)).wantInvalid("body.messages.[0].app")
 	s.do("POST", shopBatchPath, key, messageBatch(numbered(0, 1, `"app":"other",`)...)).wantInvalid("body.messages.[0].app")
 	s.do("GET", shopPath+"/msg", key, "").wantParts(200, `"data":[]`)
@@ -142,7 +143,11 @@ func TestRateLimitRefusesAllOfAnApplicationsBatchAndTheRestOfAnother(t *testing.
 	s.do("POST", shopBatchPath, key, messageBatch(numbered(0, 2, "")...), "Idempotency-Key: k").wantOutcomes("new new")
 	s.do("POST", shopBatchPath, key, messageBatch(numbered(2, 2, "")...)).wantCode(429, "rate_limited")
 	s.do("POST", shopBatchPath, key, messageBatch(numbered(0, 2, "")...), "Idempotency-Key: k").wantOutcomes("duplicate duplicate")
-	must.Equal(t, "the messages", len(s.listed(key, shopPath+"/msg")), 2)
+	once := messageBatch(numbered(0, 1, `"eventId":"once",`)...)
+	s.do("POST", shopBatchPath, key, once).wantOutcomes("new")
+	s.do("POST", shopBatchPath, key, once).wantOutcomes("duplicate")
+	must.Equal(t, "the messages", len(s.listed(key, shopPath+"/msg")), 3)
+	step(20 * time.Second)
 
 	// Each repeat gets further, because duplicates do not count.
 	batch := messageBatch(numbered(0, 4, `"app":"shop",`)...)

@@ -62,7 +62,6 @@ func (a *API) publishBatch(c *web.Call) error {
 	if err != nil {
 		return err
 	}
-	c.BatchLength = len(raw)
 	b := batch{call: c}
 	for i := range raw {
 		s, err := a.readItem(c, i, raw[i])
@@ -73,7 +72,7 @@ func (a *API) publishBatch(c *web.Call) error {
 		case err == errWorkflowHeader:
 			return err
 		case err != nil:
-			return a.batchError(failure{i, err})
+			return a.batchError(failure{i, err}, len(raw))
 		case len(b.sends) > a.BatchSends:
 			return sendreq.BatchTooLong(a.BatchSends)
 		}
@@ -82,7 +81,7 @@ func (a *API) publishBatch(c *web.Call) error {
 		return err
 	}
 	if failed := b.failures(); len(failed) > 0 && !b.hasAccepted() {
-		return a.batchError(a.decisive(failed))
+		return a.batchError(a.decisive(failed), len(raw))
 	}
 	c.NoteRefusedSends(b.results, true)
 	text := []byte{'['}
@@ -230,11 +229,11 @@ func (a *API) isTemporary(err error) bool {
 }
 
 // batchError returns the error of a batch of which nothing was accepted, for its decisive failure.
-func (a *API) batchError(f failure) error {
+func (a *API) batchError(f failure, messages int) error {
 	if a.isTemporary(f.err) {
 		return f.err
 	}
-	return &web.BatchError{Cause: f.err, Response: &problem.Problem{
+	return &web.BatchError{Sends: messages, Cause: f.err, Response: &problem.Problem{
 		Status:  fasthttp.StatusBadRequest,
 		Message: "no message of the batch was accepted",
 		Detail:  fmt.Sprintf("batch[%d]: %s", f.item, errorText(f.err, a.Problem(f.err))),

@@ -16,6 +16,7 @@ const BatchResultBytes = 160
 // A BatchError refuses a whole batch because of one of its sends.
 type BatchError struct {
 	Response *problem.Problem
+	Sends    int   // of the batch
 	Cause    error // of that one send
 }
 

@@ -44,9 +44,6 @@ type Call struct {
 
 	// IsDuplicate means that the handler's error only says that the message is already stored.
 	IsDuplicate bool
-
-	// BatchLength is the number of sends or messages that the handler's error refuses, if it has read a batch.
-	BatchLength int
 }
 
 // Authenticate checks the credentials of a routed call, and their scope against the route's.

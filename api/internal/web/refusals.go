@@ -26,9 +26,9 @@ func (c *Call) NoteRefusal(err error, p *problem.Problem) {
 		c.noteOverload(c.Account, err)
 		return
 	}
-	f := refusal{account: c.senderOf(err, p), route: c.Route.Path, sends: max(c.BatchLength, 1), cause: err}
+	f := refusal{account: c.senderOf(err, p), route: c.Route.Path, sends: 1, cause: err}
 	if batch, ok := errors.AsType[*BatchError](err); ok {
-		f.cause = batch.Cause
+		f.sends, f.cause = batch.Sends, batch.Cause
 	}
 	if f.account == 0 {
 		return

@@ -56,9 +56,10 @@ func createBatch(c *rest.Call) error {
 // readBatch reads and checks all messages. Their payloads alias the request.
 func readBatch(c *rest.Call) (requests []engine.MessageRequest, err error) {
 	maxBytes, traceparent, maker, app := rest.MaxBodyBytes(c.Env), c.Traceparent(), c.Maker(), c.PathValue("app")
-	c.BatchLength = 0
+	count := 0
 	c.Body().Field("messages").Required().Each("a list of messages", func(item fields.Field) {
-		if c.BatchLength++; c.BatchLength > c.BatchSends {
+		count++
+		if count > c.BatchSends {
 			return
 		}
 		if len(item.Raw) > maxBytes {
@@ -72,10 +73,11 @@ func readBatch(c *rest.Call) (requests []engine.MessageRequest, err error) {
 			r.App = rest.ReadName(in.Field("app").Required())
 		}
 		r.Message, r.Retention = readMessage(in, c.Now)
+		c.RefuseUnknown(in)
 		r.Message.Traceparent, r.Message.KeyID = traceparent, maker
 		requests = append(requests, r)
 	})
-	if c.BatchLength > c.BatchSends {
+	if count > c.BatchSends {
 		return nil, sendreq.BatchTooLong(c.BatchSends)
 	}
 	return requests, c.Err()

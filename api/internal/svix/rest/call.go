@@ -59,17 +59,29 @@ func (c *Call) Err() error {
 	}
 	violations := slices.Clip(c.violations)
 	if c.body != nil {
-		for f := range c.body.Unknown() {
-			if len(violations) == maxViolations {
-				break
-			}
-			violations = append(violations, UnknownField(f, f.Advice()).Violations...)
-		}
+		violations = appendUnknown(violations, c.body)
 	}
 	if len(violations) == 0 {
 		return nil
 	}
 	return &Error{Status: fasthttp.StatusUnprocessableEntity, Violations: violations}
+}
+
+// RefuseUnknown records the unknown fields of a nested object that has been read. They then follow that
+// object's other errors, instead of those of the whole body.
+func (c *Call) RefuseUnknown(o *fields.Object) {
+	c.violations = appendUnknown(c.violations, o)
+	o.AcceptIf(func([]byte) bool { return true })
+}
+
+func appendUnknown(violations []Violation, o *fields.Object) []Violation {
+	for f := range o.Unknown() {
+		if len(violations) == maxViolations {
+			break
+		}
+		violations = append(violations, UnknownField(f, f.Advice()).Violations...)
+	}
+	return violations
 }
 
 func (c *Call) addViolation(kind, message string, location ...string) {

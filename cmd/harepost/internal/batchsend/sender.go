@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"os"
 	"regexp"
@@ -141,7 +142,8 @@ func (b *sender) send(ctx context.Context, sends []batchfile.Send) error {
 	case err != nil:
 		explained := b.c.Explain(err)
 		doubt := ""
-		if _, responded := errors.AsType[*client.Error](err); !responded {
+		failed, _ := errors.AsType[*net.OpError](err)
+		if _, responded := errors.AsType[*client.Error](err); !responded && (failed == nil || failed.Op != "dial") {
 			doubt = ", and these lines may or may not have been accepted"
 		}
 		return exit.With(exit.StatusOf(explained), fmt.Errorf("%s: %w; %s%s", spanText(sends), explained, b.sentText(), doubt))

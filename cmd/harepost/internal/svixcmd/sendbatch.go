@@ -7,8 +7,10 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"regexp"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"github.com/harepost/harepost/client"
 	"github.com/harepost/harepost/cmd/harepost/internal/batchfile"
@@ -40,6 +42,8 @@ func (b messageBatches) Submit(ctx context.Context, messages []batchfile.Send) (
 	for i, m := range messages {
 		if m.Syntax != nil {
 			results[i] = b.Refusal(&client.Error{Status: http.StatusBadRequest, Message: "invalid JSON"})
+		} else if !utf8.Valid(m.Text) {
+			results[i] = b.Refusal(&client.Error{Status: http.StatusBadRequest, Message: "invalid UTF-8", Detail: "save the file as UTF-8"})
 		}
 	}
 	for {
@@ -125,7 +129,7 @@ func violationsOf(detail json.RawMessage, count int) map[int]*client.Error {
 		if _, err := fmt.Sscanf(strings.Join(v.Loc, " "), "body messages [%d]", &i); err != nil || i < 0 || i >= count {
 			continue
 		}
-		text := cmp.Or(strings.Join(v.Loc[3:], "."), "it") + " " + v.Msg
+		text := describeViolation(strings.Join(v.Loc[3:], "."), v.Msg)
 		if reasons[i] == nil {
 			reasons[i] = &client.Error{Status: http.StatusUnprocessableEntity, Message: "invalid message", Detail: text}
 		} else {
@@ -133,6 +137,22 @@ func violationsOf(detail json.RawMessage, count int) map[int]*client.Error {
 		}
 	}
 	return reasons
+}
+
+// placeInRequest matches the beginning of a field's path in the server's advice.
+var placeInRequest = regexp.MustCompile(`messages\[\d+\]\.`)
+
+// describeViolation words the rule that a field breaks in the terms of the file and the command.
+func describeViolation(field, rule string) string {
+	switch isUnknown := strings.HasPrefix(rule, "is not a known field"); {
+	case field == "app" && isUnknown:
+		return "app cannot be combined with the argument <app>: leave out that argument"
+	case field == "app" && rule == "is required":
+		return "app is required, unless the command has the argument <app>"
+	case field == "messages" && isUnknown:
+		return "the file must have the messages themselves, without {\"messages\": ...} around them"
+	}
+	return cmp.Or(field, "it") + " " + placeInRequest.ReplaceAllLiteralString(rule, "")
 }
 
 func (messageBatches) Refusal(e *client.Error) batchsend.Result {

@@ -121,7 +121,7 @@ func (b *batch) enter(ctx context.Context) (err error) {
 	return err
 }
 
-// check finds the messages that the batch's idempotency has stored, and what refuses the whole batch.
+// check finds what refuses the whole batch, and the duplicates that this depends on.
 func (b *batch) check() error {
 	if b.Idempotency == nil && !b.IsWhole {
 		return nil
@@ -162,6 +162,14 @@ func (b *batch) checkMessage(i int, d *draft) error {
 	if !b.IsWhole {
 		return nil
 	}
+	if id := d.message.EventID; id != "" { // a duplicate must not count against the rate limit
+		r.ID, err = s.checkEventID(eventKey{b.account, d.app, id})
+		if r.IsDuplicate = errors.Is(err, fanout.ErrEventIDInUse); r.IsDuplicate {
+			return nil
+		} else if err != nil {
+			return err
+		}
+	}
 	d.choose(endpoints, s.core)
 	return cmp.Or(d.moved, d.refusal, s.checkSize(d))
 }
@@ -181,7 +189,7 @@ func (b *batch) draft(i int, d *draft) (*catalog.EndpointList, error) {
 		// The keys of a batch are neighbours, which Pebble inserts faster than scattered ones.
 		key := *b.Idempotency
 		binary.BigEndian.PutUint32(key[12:], uint32(i))
-		d.idempotency, d.isKeyNew = &key, true
+		d.idempotency, d.isKeyOfBatch = &key, true
 	}
 	return &app.Endpoints, nil
 }

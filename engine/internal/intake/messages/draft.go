@@ -36,8 +36,8 @@ type draft struct {
 
 	types *catalog.TypeCounter // of the application, or nil
 
-	needsProof bool // it is no duplicate of a message whose payload is gone
-	isKeyNew   bool // its batch has looked its idempotency up, and holds a key that covers it
+	needsProof   bool // it is no duplicate of a message whose payload is gone
+	isKeyOfBatch bool // its batch holds the key from which idempotency follows, and looks for duplicates
 
 	holdsKey, holdsEventID bool // see Service.prepare
 }
@@ -59,7 +59,11 @@ func (d *draft) checkSame(first *fanout.Message) error {
 	case sameEvent && (first.Expired || sameParams && sameJSON(first.Payload, m.Payload)):
 		return nil
 	}
-	return fmt.Errorf("key %w: it belongs to %s, which %s; give each message its own key, or none", fanout.ErrConflict, fanout.MessagePrefix.Format(first.ID), what)
+	owner := "message"
+	if d.isKeyOfBatch {
+		owner = "batch"
+	}
+	return fmt.Errorf("key %w: it belongs to %s, which %s; give each %s its own key, or none", fanout.ErrConflict, fanout.MessagePrefix.Format(first.ID), what, owner)
 }
 
 // sameJSON ignores white space and the order of members, which varies in the maps of some languages.
