@@ -65,7 +65,7 @@ func (db *DB) pebbleOptions() *pebble.Options {
 	o.TargetFileSizes[0] = db.opts.tableBytes()
 	fs := &narrowFS{FS: o.FS, tableBytes: uint64(o.TargetFileSizes[0])}
 	if o.FS != nil { // else Pebble sets up its own
-		o.FS = fs
+		o.FS = &pacedFS{FS: fs, processors: int32(runtime.GOMAXPROCS(0))}
 	}
 	o.EventListener = db.eventListener(fs)
 	// EnableDeleteOnlyCompactionExcises must stay off. It cuts deleted ranges out of tables, and if the
