@@ -299,3 +299,8 @@ type Page struct {
 	Deliveries []Delivery
 	Next       ID
 }
+
+// ChangedSince returns the earliest last change of a delivery that passes f, and is no earlier than the others.
+func (f *Filter) ChangedSince(others ...time.Time) time.Time {
+	return slices.MaxFunc(append([]time.Time{f.UpdatedSince, f.FailedSince}, others...), time.Time.Compare)
+}

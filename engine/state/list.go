@@ -5,7 +5,6 @@ import (
 	"container/heap"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -216,7 +215,7 @@ func (l *lister) lowerOf(p *keys.Place) delivery.ID {
 
 // changedSince returns the earliest last change that can pass the filter.
 func (l *lister) changedSince() time.Time {
-	return slices.MaxFunc([]time.Time{l.filter.UpdatedSince, l.filter.FailedSince, l.ended.Since}, time.Time.Compare)
+	return l.filter.ChangedSince(l.ended.Since)
 }
 
 // firstDay returns the first day whose late rows can be in the list.

@@ -3,7 +3,6 @@ package reads
 import (
 	"context"
 	"errors"
-	"slices"
 	"sync"
 	"time"
 
@@ -99,7 +98,7 @@ func (r *Reader) LostUntil(x *Export) (until time.Time, err error) {
 		return err
 	})
 	// A delivery that passes one of the filter's starts has also ended after it.
-	since := slices.MaxFunc([]time.Time{x.Ended.Since, x.Filter.Since, x.Filter.UpdatedSince, x.Filter.FailedSince}, time.Time.Compare)
+	since := x.Filter.ChangedSince(x.Ended.Since, x.Filter.Since)
 	if since.IsZero() || !until.After(since) || x.Ended.Until.Before(owner.CreatedAt) {
 		return time.Time{}, err
 	}
