@@ -128,3 +128,32 @@ func checkBatch(t *testing.T, body string, lines bool, taken map[int]bool, given
 		}
 	}
 }
+
+// FuzzMessageBatch checks the single pass over a batch: only valid JSON is accepted, with a result for each message.
+func FuzzMessageBatch(f *testing.F) {
+	const valid = `{"app":"shop","eventType":"a","payload":{"messages":[{}]}}`
+	for _, body := range []string{
+		messageBatch(valid, valid), messageBatch(valid, "[]"), messageBatch(valid + valid), messageBatch(valid, ""), ` { "messages" : [ ] } `,
+		`{"messages":[` + valid + `],"messages":[]}`, `{"messages":[{}],"messages":null}`, `{"messages":[` + valid, `{"m\u0065ssages":[` + valid + `]}`,
+	} {
+		f.Add([]byte(body))
+	}
+	s, key := startSvix(f, func(o *engine.Options) { o.FS = vfs.NewMem() })
+	f.Fuzz(func(t *testing.T, body []byte) {
+		var ctx fasthttp.RequestCtx
+		ctx.Request.Header.SetMethod("POST")
+		ctx.Request.Header.Set("Authorization", "Bearer "+key)
+		ctx.Request.SetRequestURI(anyBatchPath)
+		ctx.Request.SetBody(body)
+		s.serve(&ctx)
+		var request map[string]json.RawMessage
+		var messages []json.RawMessage
+		var response struct{ Results []json.RawMessage }
+		switch status := ctx.Response.StatusCode(); {
+		case status == 413, status == 422:
+		case status != 202, json.Unmarshal(body, &request) != nil, json.Unmarshal(request["messages"], &messages) != nil,
+			json.Unmarshal(ctx.Response.Body(), &response) != nil, len(response.Results) != len(messages):
+			t.Errorf("%q: %d %s", body, status, ctx.Response.Body())
+		}
+	})
+}

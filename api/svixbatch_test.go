@@ -83,6 +83,7 @@ func TestMalformedMessageRefusesItsBatchAndIsNamed(t *testing.T) {
 			`{` + app + `"eventType":"a","payload":{},"payloadRetentionPeriod":91}`:             ".payloadRetentionPeriod",
 			`{` + app + `"eventType":"a","payload":{},"application":{"name":"a"}}`:              ".application",
 			`{` + app + `"eventType":"a","payload":{"a":"` + strings.Repeat("x", 2<<20) + `"}}`: "",
+			`{` + app + strings.Repeat(`"tags":null,`, 32) + `"eventType":"a","payload":{}}`:    "",
 			`null`: "", `"text"`: "", `7`: "",
 		} {
 			s.do("POST", path, key, messageBatch(good, bad, good)).wantInvalid("body.messages.[1]" + field)
@@ -92,6 +93,8 @@ func TestMalformedMessageRefusesItsBatchAndIsNamed(t *testing.T) {
 		s.do("POST", path, key, `{"messages":[`+good+`],"dryRun":true}`).wantInvalid("body.dryRun")
 		s.do("POST", path, key, `[`+good+`]`).wantParts(422, "jsondecode")
 		s.do("POST", path, key, `{"messages":[`+good+`,]}`).wantParts(422, "jsondecode")
+		s.do("POST", path, key, `{"messages":[`+good+`,{"a":"\xff"}]}`).wantParts(422, "jsondecode")
+		s.do("POST", path, key, `{"messages":[`+good+`,{"a":`).wantParts(422, "jsondecode")
 		s.do("POST", path, key, `{"messages":[`+good+`]}x`).wantParts(422, "jsondecode")
 		s.do("POST", path, key, messageBatch(good, good, good, good)).wantCode(413, "payload_too_large", "--max-batch-sends")
 	}
@@ -129,7 +132,8 @@ func TestRepeatedMessageBatchCreatesNoSecondMessage(t *testing.T) {
 		first = s.do("POST", path, key, messageBatch(keyed...), "Idempotency-Key: k").wantOutcomes("new new")
 		second = s.do("POST", path, key, messageBatch(keyed...), "Idempotency-Key: k").wantOutcomes("duplicate duplicate")
 		must.Equal(t, "the ids of the repeat", second, first)
-		s.do("POST", path, key, messageBatch(keyed[0], event("d"), event("e")), "Idempotency-Key: k").wantCode(409, "conflict", "messages[1]")
+		s.do("POST", path, key, messageBatch(keyed[0], keyed[0], event("e")), "Idempotency-Key: k").wantCode(409, "conflict", "messages[1]")
+		s.do("POST", path, key, messageBatch(event("d"), event("e")), "Idempotency-Key: k").wantCode(409, "conflict", "messages[0]")
 		must.Equal(t, "the messages", len(s.listed(key, shopPath+"/msg")), 5)
 		s.do("POST", path, key, messageBatch(keyed...), "Idempotency-Key: other").wantOutcomes("new new")
 	}

@@ -20,7 +20,7 @@ type Messages struct {
 	Applications int        `name:"applications" placeholder:"N" full:"1000" quick:"100" range:"1..1000000" help:"Applications, each with one endpoint."`
 	Payload      load.Sizes `name:"payload" default:"300" help:"Payload size in bytes, as in bench throughput."`
 	Connections  int        `name:"connections" placeholder:"N" full:"256" quick:"64" range:"1..10000" help:"Connections of the generator, which runs a closed loop."`
-	Batch        int        `name:"batch" placeholder:"N" range:"0..10000" help:"Also measure batches of N messages for many applications, over 16 connections, and compare them with single messages."`
+	Batch        int        `name:"batch" placeholder:"N" range:"0..10000" help:"Also measure batches of N messages for many applications, and compare them with single messages. They get one in N of the connections, and at least two."`
 	Aged         bool       `name:"aged" help:"Compare a store that holds 90 days of messages with a new one, instead of comparing with the forwarders."`
 	AgedMessages int        `name:"aged-messages" placeholder:"N" full:"450000" quick:"9000" range:"90..100000000" help:"Delivered messages of 300 bytes in the store of --aged."`
 	Inbox        bool       `name:"inbox" help:"Compare GitHub's signed requests to inboxes with messages of the same size, instead of comparing with the forwarders. Add --payload 2KiB for a typical size."`
@@ -94,18 +94,16 @@ func (m *Messages) Execute(ctx context.Context, s *bench.Session) error {
 	return nil
 }
 
-// batchConnections is the number of connections that send batches of messages.
-const batchConnections = 16
-
 // compareBatches measures each plan with single messages, and Harepost's also with batches.
 func (m *Messages) compareBatches(ctx context.Context, s *bench.Session, plans []bench.Plan) error {
-	s.AddSetting("connections with batches", batchConnections)
+	connections := max(m.Connections/m.Batch, 2) // one batch is read while another is synced
+	s.AddSetting("connections with batches", connections)
 	s.AddNote("A batch has one idempotency key, and its response latency covers all its messages.")
 	at := report.Load{Axis: "batch", Value: float64(m.Batch), Unit: "messages"}
 	var batches []bench.Plan
 	for _, p := range plans {
 		if p.Generator.Applications > 0 && p.System != report.Against { // that build may have no batches
-			p.Load, p.Generator.Batch, p.Generator.Connections = at, m.Batch, batchConnections
+			p.Load, p.Generator.Batch, p.Generator.Connections = at, m.Batch, connections
 			batches = append(batches, p)
 		}
 	}

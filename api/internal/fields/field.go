@@ -168,6 +168,26 @@ func (f Field) Each(allowed string, read func(item Field)) bool {
 	return true
 }
 
+// A SplitItem is an item of a list, with the members that its dialect has found if it is an object.
+type SplitItem struct {
+	Raw     []byte
+	Members []Member
+}
+
+// EachObject is Each and Object for a list whose items the dialect has split. It scans nothing again.
+func (f Field) EachObject(allowed string, items []SplitItem, read func(item Field, o *Object)) {
+	if !f.is('[', allowed) {
+		return
+	}
+	list := f.open(0, nil)
+	for i, split := range items {
+		item := Field{Raw: split.Raw, parent: list, name: strconv.Itoa(i), isItem: true}
+		if item.NotNull().RawObject() != nil {
+			read(item, item.open(0, split.Members))
+		}
+	}
+}
+
 // Texts reads a list of strings, in which null is "". An empty list is not nil.
 func (f Field) Texts() []string {
 	texts := []string{}

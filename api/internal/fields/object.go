@@ -102,6 +102,9 @@ func (o *Object) Peek(name string) Field {
 	return f
 }
 
+// Len returns the number of members.
+func (o *Object) Len() int { return len(o.members) }
+
 // Has reports whether any of the names is present, even as null. A patch changes only such fields.
 func (o *Object) Has(names ...string) bool { return o.Field(names...).Present() }
 

@@ -75,6 +75,15 @@ func (r *Reader) Elements(visit func() error) error {
 	return nil
 }
 
+// Span calls read, which must read one object or array, and returns the text of that value.
+func (r *Reader) Span(read func() error) (jsontext.Value, error) {
+	start := r.next
+	if err := read(); err != nil {
+		return nil, err
+	}
+	return r.src[start:r.read:r.read], nil
+}
+
 // enter reads an opening bracket or brace, and reports whether anything precedes its closer.
 func (r *Reader) enter(closer byte) bool {
 	r.depth++

@@ -54,32 +54,29 @@ func createBatch(c *rest.Call) error {
 }
 
 // readBatch reads and checks all messages. Their payloads alias the request.
-func readBatch(c *rest.Call) (requests []engine.MessageRequest, err error) {
+func readBatch(c *rest.Call) ([]engine.MessageRequest, error) {
+	list, items := c.BatchBody("messages", c.BatchSends)
+	if len(items) > c.BatchSends {
+		return nil, sendreq.BatchTooLong(c.BatchSends)
+	}
 	maxBytes, traceparent, maker, app := rest.MaxBodyBytes(c.Env), c.Traceparent(), c.Maker(), c.PathValue("app")
-	count := 0
-	c.Body().Field("messages").Required().Each("a list of messages", func(item fields.Field) {
-		count++
-		if count > c.BatchSends {
-			return
-		}
+	requests := make([]engine.MessageRequest, 0, len(items))
+	list.Required().EachObject("a list of messages", items, func(item fields.Field, in *fields.Object) {
 		if len(item.Raw) > maxBytes {
 			item.Fail(fmt.Sprintf("has %d bytes, and a message may have %d: shorten its payload", len(item.Raw), maxBytes))
 		}
-		if item.NotNull().RawObject() == nil {
-			return
+		if in.Len() > rest.MaxItemMembers {
+			item.Fail(fmt.Sprintf("must have at most %d fields: put your data into payload", rest.MaxItemMembers))
 		}
-		in, r := item.Object(), engine.MessageRequest{App: app}
+		r := engine.MessageRequest{App: app}
 		if c.App == nil {
 			r.App = rest.ReadName(in.Field("app").Required())
 		}
 		r.Message, r.Retention = readMessage(in, c.Now)
-		c.RefuseUnknown(in)
 		r.Message.Traceparent, r.Message.KeyID = traceparent, maker
+		c.RefuseUnknown(in)
 		requests = append(requests, r)
 	})
-	if count > c.BatchSends {
-		return nil, sendreq.BatchTooLong(c.BatchSends)
-	}
 	return requests, c.Err()
 }
 

@@ -27,8 +27,26 @@ func (c *Call) Body() *fields.Object { return c.ParseBody(c.HTTP.PostBody()) }
 
 // ParseBody is Body for bytes that did not come over HTTP.
 func (c *Call) ParseBody(raw []byte) *fields.Object {
-	c.body = fields.Parse(bodyRules{c}, raw, 0)
+	c.body = fields.Parse(bodyRules{call: c}, raw, 0)
 	return c.body
+}
+
+// readMembers reads an object, and returns its members, of which it keeps one more than most. list may be nil.
+func readMembers(r *jsondec.Reader, most int, list *splitList) ([]fields.Member, error) {
+	members := make([]fields.Member, 0, 4)
+	err := r.Members(func(name jsontext.Value) (err error) {
+		m := fields.Member{Name: jsondec.Unquote(name)}
+		if list != nil && string(m.Name) == list.name && r.Peek() == '[' {
+			m.Value, err = r.Span(func() error { return list.read(r) })
+		} else {
+			m.Value, err = r.Value()
+		}
+		if len(members) <= most {
+			members = append(members, m)
+		}
+		return err
+	})
+	return members, err
 }
 
 // OptionalBody is like Body, but treats an empty body and null as an empty object.
@@ -45,18 +63,23 @@ func UnknownField(f fields.Field, advice string) *Error {
 }
 
 // bodyRules is the fields.Dialect of a call. It accepts repeated names.
-type bodyRules struct{ call *Call }
+type bodyRules struct {
+	call *Call
+	list *splitList // or nil
+}
 
-func (b bodyRules) Members(f fields.Field) []fields.Member {
-	members := make([]fields.Member, 0, 4)
+func (b bodyRules) Members(f fields.Field) (members []fields.Member) {
+	list := b.list
+	if list != nil && len(f.Path()) > 0 { // only the body has it
+		list = nil
+	}
 	r := jsondec.NewReader(f.Raw)
-	valid := r.Peek() == '{' && r.Members(func(name jsontext.Value) error {
-		value, err := r.Value()
-		if len(members) <= maxMembers {
-			members = append(members, fields.Member{Name: jsondec.Unquote(name), Value: value})
-		}
-		return err
-	}) == nil
+	valid := r.Peek() == '{'
+	if valid {
+		var err error
+		members, err = readMembers(&r, maxMembers, list)
+		valid = err == nil
+	}
 	if valid {
 		valid, _ = r.AtEnd()
 	}

@@ -35,8 +35,8 @@ type BatchOptions struct {
 	// such as the loss of leadership, can leave the batch stored in part.
 	IsWhole bool
 
-	// Idempotency, unless it is nil, identifies the batch. Each message is stored with a key that follows
-	// from it and the message's index, so a repeat creates only the messages that are missing.
+	// Idempotency, unless it is nil, identifies the batch. Messages are stored with keys that follow
+	// from it and their index, so a repeat creates only the messages that are missing.
 	Idempotency *[16]byte
 }
 
@@ -123,9 +123,6 @@ func (b *batch) enter(ctx context.Context) (err error) {
 
 // check finds what refuses the whole batch, and the duplicates that this depends on.
 func (b *batch) check() error {
-	if b.Idempotency == nil && !b.IsWhole {
-		return nil
-	}
 	var d draft
 	fresh := 0
 	for i := range b.requests {
@@ -145,6 +142,9 @@ func (b *batch) check() error {
 
 // checkMessage is check for one message. d is a scratch value.
 func (b *batch) checkMessage(i int, d *draft) error {
+	if !b.IsWhole && !b.hasKey(i) {
+		return nil
+	}
 	s, r := b.service, &b.requests[i]
 	endpoints, err := b.draft(i, d)
 	if errors.Is(err, fanout.ErrNotFound) && !b.IsWhole {
@@ -152,7 +152,7 @@ func (b *batch) checkMessage(i int, d *draft) error {
 	} else if err != nil {
 		return err
 	}
-	if b.Idempotency != nil {
+	if b.hasKey(i) {
 		first, found, err := s.findDuplicate(core.IdempotencyKey{Account: b.account, Hash: *d.idempotency}, d)
 		if found || err != nil {
 			r.ID, r.IsDuplicate = first.ID, found
@@ -174,6 +174,12 @@ func (b *batch) checkMessage(i int, d *draft) error {
 	return cmp.Or(d.moved, d.refusal, s.checkSize(d))
 }
 
+// hasKey reports whether a message is stored with a key from the batch's idempotency. An event id serves the
+// same purpose without that cost. The first message always has a key, by which another batch is recognized.
+func (b *batch) hasKey(i int) bool {
+	return b.Idempotency != nil && (i == 0 || b.requests[i].Message.EventID == "")
+}
+
 // draft sets d to the message of a request, and returns the endpoints to choose from.
 func (b *batch) draft(i int, d *draft) (*catalog.EndpointList, error) {
 	r := &b.requests[i]
@@ -185,7 +191,7 @@ func (b *batch) draft(i int, d *draft) (*catalog.EndpointList, error) {
 		account: b.account, app: app.ID, message: r.Message, retention: r.Retention, idempotency: r.Idempotency,
 		types: app.Types, moved: checkMoved(&app.App), needsProof: b.isFromSource,
 	}
-	if b.Idempotency != nil {
+	if b.hasKey(i) {
 		// The keys of a batch are neighbours, which Pebble inserts faster than scattered ones.
 		key := *b.Idempotency
 		binary.BigEndian.PutUint32(key[12:], uint32(i))
