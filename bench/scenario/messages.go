@@ -1,6 +1,7 @@
 package scenario
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -112,11 +113,8 @@ func (m *Messages) compareBatches(ctx context.Context, s *bench.Session, plans [
 	}
 	for _, b := range batches {
 		for _, p := range plans {
-			against := p.System
-			if p.System == b.System {
-				against = "single messages"
-			}
-			addRatios(s, b.System, "batches against "+against, s.Rounds(b.System, at), s.Rounds(p.System, p.Load))
+			other := map[string]string{b.System: "single messages", report.Against: "single messages of the other build"}[p.System]
+			addRatios(s, b.System, "batches against "+cmp.Or(other, p.System), s.Rounds(b.System, at), s.Rounds(p.System, p.Load))
 		}
 	}
 	return nil
