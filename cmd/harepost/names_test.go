@@ -116,7 +116,7 @@ func callsServer(command *kong.Node) bool {
 func TestEveryIDOfACommandIsResolved(t *testing.T) {
 	t.Parallel()
 	notResolved := []string{
-		"target", "file", "text", "cron", // not an object
+		"target", "file", "text", "cron", "messages send --batch", // not an object
 		"sources refused name", "sources retry name", "sources purge name", // it has only a name, for which they suggest the nearest
 		"accounts create name", "apps create name", "domains add domain", "queues create name", "messages send event-type", "--event-id", "--uid", "schedules create --id", "credentials set name", // a new one
 		"inboxes create name",                                  // likewise

@@ -100,7 +100,7 @@ func TestPoolKeepsConnectionsAndAddressesForTheirTimes(t *testing.T) {
 	p.expect(3*time.Second, e, "kept")
 	p.expect(4*time.Second, e, "resumed")
 	must.Equal(t, "queries within the TTL", p.names.Queries(), 1)
-	p.expect(time.Minute, e, "resumed")
+	p.expect(maxIdle, e, "resumed")
 	must.Equal(t, "queries after the TTL", p.names.Queries(), 2)
 }
 

@@ -13,8 +13,10 @@ const MaxItemMembers = 32
 // pass, for fields.Field.EachObject. Of more than maxItems, it returns only one more.
 func (c *Call) BatchBody(name string, maxItems int) (list fields.Field, items []fields.SplitItem) {
 	split := splitList{name: name, maxItems: maxItems}
-	c.body = fields.Parse(bodyRules{c, &split}, c.HTTP.PostBody(), 0)
-	return c.body.Field(name), split.items
+	c.splitting = &split
+	defer func() { c.splitting = nil }()
+	list = c.Body().Field(name)
+	return list, split.items
 }
 
 // A splitList collects the items of the list of BatchBody.

@@ -27,7 +27,7 @@ func (c *Call) Body() *fields.Object { return c.ParseBody(c.HTTP.PostBody()) }
 
 // ParseBody is Body for bytes that did not come over HTTP.
 func (c *Call) ParseBody(raw []byte) *fields.Object {
-	c.body = fields.Parse(bodyRules{call: c}, raw, 0)
+	c.body = fields.Parse(bodyRules{c}, raw, 0)
 	return c.body
 }
 
@@ -63,21 +63,14 @@ func UnknownField(f fields.Field, advice string) *Error {
 }
 
 // bodyRules is the fields.Dialect of a call. It accepts repeated names.
-type bodyRules struct {
-	call *Call
-	list *splitList // or nil
-}
+type bodyRules struct{ call *Call }
 
 func (b bodyRules) Members(f fields.Field) (members []fields.Member) {
-	list := b.list
-	if list != nil && len(f.Path()) > 0 { // only the body has it
-		list = nil
-	}
 	r := jsondec.NewReader(f.Raw)
 	valid := r.Peek() == '{'
 	if valid {
 		var err error
-		members, err = readMembers(&r, maxMembers, list)
+		members, err = readMembers(&r, maxMembers, b.call.splitting)
 		valid = err == nil
 	}
 	if valid {

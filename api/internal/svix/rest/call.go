@@ -44,6 +44,7 @@ type Call struct {
 
 	emptyPage  bool           // the request has limit=0
 	body       *fields.Object // nil until it is parsed
+	splitting  *splitList     // while BatchBody parses the body
 	failure    *Error         // takes precedence over violations
 	violations []Violation
 }

@@ -167,6 +167,8 @@ func svixRoutes() []route {
 			`{"eventType":"a","data":{"order":1},"transformationsParams":{"rawPayload":"text"}}`,
 			`{"eventType":"a","payload":{}}`,
 		}},
+		{name: "POST" + app + "/msg/batch", bodies: []string{`{"messages":[{` + messageFields + `}]}`}},
+		{name: "POST /msg/batch", bodies: []string{`{"messages":[{"app":"{app}",` + messageFields + `},{"app":"none",` + messageFields + `}]}`}},
 		{name: "GET" + app + "/msg", query: messageQuery},
 		{name: "GET" + message, query: contentQuery},
 		{name: "DELETE" + message + "/content"},

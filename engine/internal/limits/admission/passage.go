@@ -37,7 +37,7 @@ type Passage struct {
 // Leave. The error wraps ErrBusy.
 func (g *Gate) EnterBatch(ctx context.Context, a account.ID, sends, bytes int) (*Passage, error) {
 	arrived, line := time.Now(), g.lineOf(a)
-	if err := g.waitInLine(ctx, line); err != nil {
+	if err := g.waitInLine(line); err != nil {
 		return nil, err
 	}
 	defer func() { <-line }()
@@ -57,17 +57,17 @@ func (g *Gate) lineOf(a account.ID) chan struct{} {
 	return s.line
 }
 
-// waitInLine sends a value to line. A channel serves its senders in the order of their arrival.
-func (g *Gate) waitInLine(ctx context.Context, line chan<- struct{}) error {
+// waitInLine sends a value to line. A channel serves its senders in the order of their arrival. It needs no
+// context, because the end of one also ends the waits at the gate, and so empties the line.
+func (g *Gate) waitInLine(line chan<- struct{}) error {
 	g.inLine.Add(1)
 	defer g.inLine.Add(-1)
 	select {
 	case line <- struct{}{}:
 		return nil
 	case <-time.After(batchWait):
-	case <-ctx.Done():
+		return errNotAdmitted
 	}
-	return errNotAdmitted
 }
 
 // AdmitPart waits for the turn of the next part, which replaces the one before. If the turn does not
