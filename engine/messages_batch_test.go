@@ -9,6 +9,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -119,7 +120,7 @@ func TestWholeBatchIsRefusedForItsLastMessage(t *testing.T) {
 	}
 }
 
-// A laggingLog takes 400 ms for each part of a batch, one after the other.
+// A laggingLog takes 400 ms of simulated time for each part of a batch, one after the other.
 type laggingLog struct {
 	panickingLog
 	turn chan struct{}
@@ -134,7 +135,7 @@ func (l *laggingLog) OpenLog(o LogOptions) (Log, error) {
 func (l *laggingLog) AppendBatch(term uint64, batch []Proposal) error {
 	if command.IsAccept(batch[0].Cmd) || command.IsMessage(batch[0].Cmd) {
 		l.turn <- struct{}{}
-		<-time.After(400 * time.Millisecond)
+		time.Sleep(400 * time.Millisecond)
 		<-l.turn
 	}
 	return l.Log.AppendBatch(term, batch)
@@ -177,6 +178,7 @@ func TestOverloadRefusesBatchesWholeOrNotAtAll(t *testing.T) {
 			})
 		}
 		running.Wait()
+		synctest.Wait()
 		if whole.Load() < 6 || refused.Load() == 0 {
 			t.Errorf("%d batches were accepted and %d refused, want those of five seconds, and not all", whole.Load(), refused.Load())
 		}
