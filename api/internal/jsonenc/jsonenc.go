@@ -7,8 +7,8 @@
 // The comments and the `schema` tags of the struct's fields are copied into the OpenAPI documents,
 // where users read them; see package openapi.
 //
-// Only three responses are encoded by hand-written code, for speed: the response to an accepted send, the
-// response to a created message, and the lines of an export.
+// Hand-written code encodes only these responses, for speed: those to an accepted send, to a created
+// message and to a batch of messages, and the lines of an export.
 package jsonenc
 
 import (

@@ -124,21 +124,16 @@ type refusedJSON struct {
 }
 
 func appendResults(b []byte, c *rest.Call, requests []engine.MessageRequest) []byte {
-	b = append(b, `{"results":[`...)
-	for i := range requests {
-		if i > 0 {
-			b = append(b, ',')
-		}
-		switch r := &requests[i]; {
+	b = jsonenc.AppendList(append(b, `{"results":`...), requests, func(b []byte, r engine.MessageRequest) []byte {
+		switch {
 		case r.Err != nil:
-			b = jsonenc.Append(b, showRefusal(c, r.Err))
+			return jsonenc.Append(b, showRefusal(c, r.Err))
 		case r.IsDuplicate:
-			b = jsonenc.Append(b, acceptedJSON{fanout.MessagePrefix.Format(r.ID), true})
-		default:
-			b = append(fanout.MessagePrefix.Append(append(b, `{"id":"`...), r.ID), `"}`...)
+			return jsonenc.Append(b, acceptedJSON{fanout.MessagePrefix.Format(r.ID), true})
 		}
-	}
-	return append(b, "]}"...)
+		return append(fanout.MessagePrefix.Append(append(b, `{"id":"`...), r.ID), `"}`...)
+	})
+	return append(b, '}')
 }
 
 func showRefusal(c *rest.Call, err error) refusedJSON {
