@@ -253,7 +253,7 @@ func TestMessageBatchIsRetriedOnlyIfThatIsSafe(t *testing.T) {
 	wantError(t, results[1].Err, client.ErrRateLimited, "later")
 }
 
-// Its path is also that of the route for batches.
+// A message with the event id "batch" has the same path as the route for batches.
 func TestMessageWithTheEventIDBatchCanBeRead(t *testing.T) {
 	c, operator := newShop(t)
 	sent, err := c.SendMessage(t.Context(), "shop", client.NewMessage{EventType: "paid", EventID: "batch", Payload: struct{}{}})

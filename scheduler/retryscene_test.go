@@ -20,7 +20,7 @@ const (
 	figureSeeds = 5
 )
 
-// sendHistory is what has happened to one send.
+// sendHistory has the times of one send, and counts its attempts.
 type sendHistory struct {
 	sentAt      int64
 	runs        int // attempts that the receiver has accepted, or let time out

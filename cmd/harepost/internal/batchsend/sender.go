@@ -33,7 +33,7 @@ type API interface {
 	Noun() string
 }
 
-// A Result is what has become of one item.
+// A Result says whether one item was accepted, and under which id.
 type Result struct {
 	ID        string
 	Duplicate bool

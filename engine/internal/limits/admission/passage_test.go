@@ -38,7 +38,7 @@ func (l *slowLog) commit(units int) {
 	l.busyUntil = l.busyUntil.Add(time.Duration(units) * l.unitTime)
 	left := time.Until(l.busyUntil)
 	l.mu.Unlock()
-	<-time.After(left)
+	time.Sleep(left)
 }
 
 // batch commits full parts, and returns how long it has waited to begin, and how long it then took.
@@ -85,7 +85,7 @@ func TestBurstOfBatchesWaitsAndDelaysNoSingleSendForLong(t *testing.T) {
 				})
 			}
 			for range 30 {
-				<-time.After(100 * time.Millisecond)
+				time.Sleep(100 * time.Millisecond)
 				for a, longest := range map[account.ID]time.Duration{1: gateWait / 4, 2: 0} {
 					all.Go(func() {
 						if waited, err := l.send(a); err != nil || waited > longest {
@@ -192,7 +192,7 @@ func TestPassagesConserveUnitsUnderRandomLoad(t *testing.T) {
 			default:
 				all.Go(func() { _, _ = l.send(a) })
 			}
-			<-time.After(time.Duration(random.IntN(20)) * time.Millisecond)
+			time.Sleep(time.Duration(random.IntN(20)) * time.Millisecond)
 			synctest.Wait()
 			checkGate(t, g)
 		}
