@@ -193,3 +193,23 @@ func TestRareRefusalsAfterAShortOverloadDoNotPauseAHost(t *testing.T) {
 		}
 	}
 }
+
+// At a low limit, each URL of a burst is refused several times before the limit is found.
+func TestBurstWithIDsKeepsTheLowLimitOfItsHostUntilItHasDrained(t *testing.T) {
+	const size, perSecond = 700, 1.1
+	for _, retryAfter := range []time.Duration{time.Second, 3 * time.Second} {
+		t.Run(retryAfter.String(), func(t *testing.T) {
+			randtest.Each(t, 20, func(t *testing.T, seed uint64) {
+				u := newOrdinaryURL(t, seed, tokenBucket(perSecond, 1, retryAfter))
+				u.hasIDs, u.attempts, u.backoff = true, 0, &Backoff{BaseDelay: time.Second, MaxDelay: time.Hour}
+				u.storeLate()
+				u.burst(size)
+				u.run(120)
+				early := u.refused
+				if took := 120 + u.drain(); u.refused-early > size/20 || took > 1.2*size/perSecond {
+					t.Errorf("%d refusals after the first two minutes, and the burst took %.0f s", u.refused-early, took)
+				}
+			})
+		})
+	}
+}
