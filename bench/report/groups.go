@@ -250,6 +250,9 @@ func (l Load) String() string {
 	if l.Unit != "" {
 		text = l.Axis + " " + quantity(l.Value, l.Unit)
 	}
+	if l.Axis == "batch" {
+		text = l.Axis + " " + value + suffix(l.Unit)
+	}
 	if l.Axis == "" {
 		text = value + suffix(l.Unit)
 	}
