@@ -108,7 +108,7 @@ func TestEveryChangingRouteIsAuditedOrExempt(t *testing.T) {
 	cluster := leading()
 	cluster.reply = func(context.Context, *fasthttp.Request, *fasthttp.Response) error { return ErrNotSent }
 	cluster.transferring = func() { cluster.change(func() { cluster.standing.Leader = "n2" }) }
-	s := startServer(t, Options{Dev: true, Cluster: cluster, NodeID: "n1", Backups: runningBackup, BackUpNow: func() bool { return true }, Sources: []string{downStream(t, "feeder")}},
+	s := startServer(t, Options{Dev: true, Cluster: cluster, NodeID: "n1", Backups: runningBackup, BackUpNow: func(audit.Actor) bool { return true }, Sources: []string{downStream(t, "feeder")}},
 		func(o *engine.Options) { o.FanOut.RetrySchedule = []time.Duration{} })
 	w := &auditWalk{testServer: s, routes: map[string]bool{}, actions: map[string]bool{}}
 	s.accountWithoutRequest() // as on an upgraded server
@@ -436,7 +436,7 @@ func TestAccountReadsOnlyItsOwnTrail(t *testing.T) {
 
 	actions(key, "object=shop", "portal_token.issued", "application.created")
 	actions(adminToken, "object=shop&account_id="+own[0].AccountID, "portal_token.issued", "application.created")
-	actions(adminToken, "object=shop", "application.created") // a uid is unique only in its account
+	actions(adminToken, "object=shop", "portal_token.issued", "application.created")
 	actions(other, "object=shop")
 	actions(key, "object="+own[1].Object.ID, "portal_token.issued", "application.created")
 	actions(key, "actor=admin_token", "account.created")

@@ -62,6 +62,44 @@ func TestCancellationAsOfItsDryRunIncludesOnlyWhatWasRetryingThen(t *testing.T) 
 	}
 }
 
+func TestRepeatOfAChangeIsRecognizedByItsTextAndNotByItsTime(t *testing.T) {
+	t.Parallel()
+	s, key := startDev(t)
+	s.sendOK(key, later(startReceiver(t, 200).url, ""))
+	const filter = `{"filter":{},"change":`
+	asOf := s.do("POST", "/v1/deliveries/change", key, filter+`{"delay_ms":7200000,"replay":true},"dry_run":true}`).want(200)["as_of"].(string)
+	start := func(change string) any {
+		id := s.do("POST", "/v1/deliveries/change", key, filter+change+`,"as_of":"`+asOf+`"}`).want(202)["job_id"]
+		s.awaitJob(key, id.(string))
+		return id
+	}
+	first := start(`{"delay_ms":7200000,"replay":true}`)
+	must.Equal(t, "the job of a repeat", start(`{"replay": true, "delay_ms": 7200000}`), first)
+	must.Equal(t, "another change has the same job", start(`{"delay_ms":7300000,"replay":true}`) == first, false)
+}
+
+func TestDestinationFilterTakesAHostWithAPort(t *testing.T) {
+	t.Parallel()
+	s, key := startDev(t)
+	target := startReceiver(t, 200).url
+	s.sendOK(key, later(target, ""))
+	u, err := url.Parse(target)
+	must.NoError(t, err)
+	for destination, want := range map[string]int{u.Host: 1, "http://" + u.Host: 1, "https://" + u.Host: 0, u.Hostname() + ":1": 0, "1" + u.Host[2:]: 0} {
+		must.Equal(t, destination, len(s.do("GET", "/v1/deliveries?destination="+destination, key, "").want(200)["data"].([]any)), want)
+	}
+	s.do("GET", "/v1/deliveries?destination="+u.Hostname(), key, "").refused(400, "destination")
+}
+
+func TestApplicationNeedsANameAndTheAuditTrailFindsIt(t *testing.T) {
+	t.Parallel()
+	s, key := startDev(t)
+	s.do("POST", "/api/v1/app", key, `{"name":" \u00a0 "}`).want(422)
+	s.do("POST", "/api/v1/app", key, `{"name":"Acme Corp","uid":"acme"}`).want(201)
+	s.do("POST", "/api/v1/app", key, `{"name":"Acme Corporation","uid":"other"}`).want(201)
+	must.Equal(t, "its entries", len(s.do("GET", "/v1/audit?object=Acme+Corp", key, "").want(200)["data"].([]any)), 1)
+}
+
 func TestReplayCountsTheDeliveriesThatHaveArrived(t *testing.T) {
 	t.Parallel()
 	s, key := startDev(t)

@@ -60,11 +60,16 @@ func TestDryRunChangesNothingAtAnyRoute(t *testing.T) {
 				time.Sleep(time.Until(time.Now().Truncate(time.Second).Add(3 * time.Second / 2)))
 				entries = m.logEntries()
 			}
+			jobs := m.call(operator, "GET", "/v1/jobs", "").body
 			for _, v := range dryRunsOf(r) {
 				a := m.call(who, v.method, m.fill(v.target, m.shop.ids), m.fill(v.body, m.shop.ids))
 				isCounted, isRefused := a.status == 200, a.status/100 == 4 && strings.Contains(a.body, "has no dry run")
 				if flags&web.DryRun != 0 && !isCounted || flags&web.DryRun == 0 && !isRefused {
 					t.Errorf("%s %s: %d %.200s", v, v.body, a.status, a.body)
+				}
+				if strings.Contains(a.body, `"as_of"`) || strings.Contains(a.body, `"asOf"`) { // the log gets its barrier and its count
+					entries = m.logEntries()
+					must.Equal(t, "the jobs after "+v.String(), m.call(operator, "GET", "/v1/jobs", "").body, jobs)
 				}
 				must.Equal(t, "the log's entries after "+v.String()+" "+v.body, m.logEntries(), entries)
 				tried++

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/harepost/harepost/internal/audit"
 	"github.com/valyala/fasthttp"
 
 	"github.com/harepost/harepost/api/internal/svix"
@@ -106,7 +107,7 @@ func newMatrixWorld(t *testing.T) *matrixWorld {
 	w.server, err = New(e, Options{
 		Sources:    []string{"nats://unused.invalid?stream=S&account=feeder"}, // only Serve would connect
 		AdminToken: adminToken, Svix: SvixOptions{JWTSecret: jwtSecret}, Cluster: cluster, NodeID: "n1", Logger: logger,
-		Backups: runningBackup, BackUpNow: func() bool { return true },
+		Backups: runningBackup, BackUpNow: func(audit.Actor) bool { return true },
 		customerWork: svix.WorkLimit{Burst: time.Hour, PerSecond: time.Hour, Wait: time.Hour}, // it counts real processor time
 	})
 	must.NoError(t, err)

@@ -19,6 +19,7 @@ import (
 	"github.com/harepost/harepost/api/internal/svix"
 	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/internal/audit"
 	"github.com/harepost/harepost/internal/queue"
 	"github.com/harepost/harepost/internal/targeturl"
 )
@@ -399,7 +400,7 @@ func (r *tour) refusedBackup(s, closed *testServer) {
 		r.ask(closed, 403, method, "/v1/backups", "", adminToken, "")
 		r.ask(s, 409, method, "/v1/backups", "", adminToken, "").refused(409, "--backup-to")
 	}
-	busy := startServer(r.t, Options{Backups: runningBackup, BackUpNow: func() bool { return false }}, nil)
+	busy := startServer(r.t, Options{Backups: runningBackup, BackUpNow: func(audit.Actor) bool { return false }}, nil)
 	r.ask(busy, 409, "POST", "/v1/backups", "", adminToken, "").refused(409, "already running")
 	r.ask(closed, 403, "GET", "/v1/audit?account_id=acc_04t9qm2x7c3e0", "", adminToken, "")
 	r.ask(s, 404, "GET", "/v1/audit?account_id=acc_04t9qm2x7c3e0", "", adminToken, "")

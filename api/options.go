@@ -12,6 +12,7 @@ import (
 	"github.com/harepost/harepost/api/internal/conns"
 	"github.com/harepost/harepost/api/internal/svix"
 	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/internal/audit"
 	"github.com/harepost/harepost/internal/targeturl"
 )
 
@@ -103,7 +104,7 @@ type Options struct {
 
 	// BackUpNow, if set, begins a backup for POST /v1/backups without waiting for it, or returns false
 	// because one is running. It is called on the leader, and only if Backups returns a status.
-	BackUpNow func() bool
+	BackUpNow func(by audit.Actor) bool
 
 	// Metrics, if set, writes additional metrics for GET /metrics in Prometheus text format. It
 	// runs on the request's goroutine.

@@ -4,12 +4,13 @@ import (
 	"strings"
 
 	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/internal/audit"
 	"github.com/harepost/harepost/test/must"
 )
 
 // successes provokes every documented success response.
 func (r *tour) successes() {
-	s := startServer(r.t, Options{Dev: true, Backups: runningBackup, BackUpNow: func() bool { return true }}, nil)
+	s := startServer(r.t, Options{Dev: true, Backups: runningBackup, BackUpNow: func(audit.Actor) bool { return true }}, nil)
 	for _, path := range []string{"/healthz", "/readyz", "/metrics"} {
 		r.ask(s, 200, "GET", path, "", "", "")
 	}

@@ -29,6 +29,7 @@ type Bulk struct {
 	DryRun bool
 
 	// AsOf, the field of a dry run's result, limits the job to the deliveries that the dry run has counted.
+	// A request with it can be repeated, and then returns the same job.
 	AsOf time.Time
 }
 

@@ -19,8 +19,10 @@ type Stats struct {
 type StatsCounts struct {
 	Accepted       int64    `json:"accepted"`
 	Delivered      int64    `json:"delivered"`
-	Failed         int64    `json:"failed"`          // deliveries that became dead letters
+	Failed         int64    `json:"failed"` // deliveries that became dead letters, and were not replayed since
+	Attempts       int64    `json:"attempts"`
 	FailedAttempts int64    `json:"failed_attempts"` // including those that were retried
+	SuccessRate    *float64 `json:"success_rate"`    // the share of Attempts that succeeded; nil without any
 	P50MS          *float64 `json:"p50_ms"`          // estimated duration of attempts; nil without any
 	P99MS          *float64 `json:"p99_ms"`
 }

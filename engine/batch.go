@@ -140,6 +140,7 @@ func (b *batch) acceptFirst(sends []int) {
 			b.engine.core.Keys.Unlock(key)
 		}
 	}()
+	defer b.engine.core.BeginWrite().Done()
 	b.prepare(sends)
 	b.commit()
 }

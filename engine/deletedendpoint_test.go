@@ -60,7 +60,7 @@ func TestDeletedEndpointsMessagesShowAsEndedBeforeTheyAreCanceled(t *testing.T) 
 					c.t.Errorf("%+v lists %d deliveries, want %d: %v", want.filter, len(page.Deliveries), want.n, err)
 				}
 			}
-			for outcome, n := range map[fanout.Outcome]int{fanout.OutcomeFailed: 2, fanout.OutcomePending: 0} {
+			for outcome, n := range map[fanout.Outcome]int{fanout.OutcomeCanceled: 2, fanout.OutcomeFailed: 0, fanout.OutcomePending: 0} {
 				page, _, err := c.e.History().Search(ctx, c.a, c.app, fanout.Filter{}, fanout.Search{Outcome: outcome}, fanout.Cursor[fanout.ID]{})
 				if err != nil || len(page.Items) != n {
 					c.t.Errorf("%d messages are %s, want %d: %v", len(page.Items), outcome, n, err)
@@ -71,7 +71,7 @@ func TestDeletedEndpointsMessagesShowAsEndedBeforeTheyAreCanceled(t *testing.T) 
 					c.t.Errorf("the delivery is %s, and due at %v", d.Status, d.NextAttemptAt)
 				}
 				page, err := c.e.History().Destinations(ctx, c.a, c.app, msg, fanout.Cursor[fanout.ID]{})
-				if err != nil || len(page.Items) != 1 || page.Items[0].Status != fanout.Fail || !page.Items[0].Next.IsZero() {
+				if err != nil || len(page.Items) != 1 || page.Items[0].Status != fanout.Canceled || !page.Items[0].Next.IsZero() {
 					c.t.Errorf("the message's endpoints: %+v, %v", page.Items, err)
 				}
 			}
@@ -151,7 +151,7 @@ func TestDryRunWaitsForTheRecordsOfEarlierAttempts(t *testing.T) {
 		synctest.Sleep(time.Second)
 		var hasReturned atomic.Bool
 		go func() {
-			c.e.Jobs().AsOf(c.t.Context(), time.Time{})
+			_, _ = c.e.Jobs().AsOf(c.t.Context(), c.a, time.Time{})
 			hasReturned.Store(true)
 		}()
 		if synctest.Sleep(time.Second); hasReturned.Load() {

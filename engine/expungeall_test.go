@@ -31,7 +31,7 @@ func TestExpungeAllSparesLaterMessagesAndListsCanceledOnes(t *testing.T) {
 	if j := s.job(id); j.Status != JobDone || j.Done != 1 || s.holdsPayload(waiting) || !s.holdsPayload(later) {
 		t.Errorf("the job is %+v; only the earlier message must have lost its payload", j)
 	}
-	s.wantListed(ep, map[fanout.Status]int{fanout.Fail: 2, fanout.Pending: 1})
+	s.wantListed(ep, map[fanout.Status]int{fanout.Canceled: 2, fanout.Pending: 1})
 	s.verify()
 }
 

@@ -28,7 +28,7 @@ func (in intake) TakeTokens(a AccountID, n int) error { return in.takeTokens(a, 
 
 func (in intake) CountOverload(err error) { in.countOverload(err) }
 
-func (in intake) NextID(now time.Time) DeliveryID { return in.ids.next(now) }
+func (in intake) NextID(now time.Time) DeliveryID { return in.ids.next(in.core.Stamp(now)) }
 
 // probeEndpoint implements messages.Options.Probe.
 func (e *Engine) probeEndpoint(a AccountID, endpoint fanout.ID) {

@@ -182,7 +182,8 @@ func TestUnfinishedFilterHoldsWhateverHappensBeforeTheAttempt(t *testing.T) {
 			s.awaitJobs()
 			s.drain()
 			s.setPaused(ep, false)
-			s.startTask(fanout.Attempted, ep) // a recovery leaves them out
+			_, err = s.e.Jobs().Tasks().Start(s.t.Context(), s.a, fanout.Selection{Kind: fanout.Attempted, App: s.app, Endpoint: ep, Status: new(fanout.Canceled)})
+			s.check(err)
 			s.awaitJobs()
 		}, []int{1}},
 	} {

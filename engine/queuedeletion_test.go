@@ -72,7 +72,7 @@ func interruptDeletion(t *testing.T, e *Engine, a AccountID, target Target) (*re
 	t.Helper()
 	enqueue(t, e, a, target, deletedBacklog, delayedByADay)
 	log := refuse(e, command.KindControl, 1, errRefusedByTest)
-	if n, err := e.Queues().Delete(t.Context(), a, "q", true); !errors.Is(err, errRefusedByTest) || n != command.MaxControlled {
+	if n, err := e.Queues().Delete(t.Context(), a, "q", true, time.Time{}); !errors.Is(err, errRefusedByTest) || n != command.MaxControlled {
 		t.Fatalf("%d are canceled: %v", n, err)
 	}
 	jobs, _ := e.Jobs().List(a)
@@ -121,7 +121,7 @@ func TestInterruptedDeletionOfQueueFinishesByItself(t *testing.T) {
 			enqueue(t, s.e, s.a, target, deletedBacklog, delayedByADay)
 			ctx, cancel := context.WithCancel(t.Context())
 			cancel()
-			_, _ = s.e.Queues().Delete(ctx, s.a, "q", true)
+			_, _ = s.e.Queues().Delete(ctx, s.a, "q", true, time.Time{})
 			synctest.Sleep(0)
 			jobs, _ := s.e.Jobs().List(s.a)
 			wantDeleted(t, s.e, jobs[0])
@@ -176,7 +176,7 @@ func TestCanceledDeletionLeavesQueuePausedWithTheRest(t *testing.T) {
 		if q, err := s.e.Queues().Get(s.a, "q"); err != nil || !q.Paused || q.Lag != left {
 			t.Fatalf("%+v, %v", q, err)
 		}
-		n, err := s.e.Queues().Delete(asAdmin(t, "again"), s.a, "q", true)
+		n, err := s.e.Queues().Delete(asAdmin(t, "again"), s.a, "q", true, time.Time{})
 		s.check(err)
 		must.Equal(t, "canceled by the next deletion", n, left)
 		entries, _, err := s.e.trail.List(audit.Filter{}, audit.ID{}, 1)

@@ -203,10 +203,10 @@ func TestDeletingQueueCancelsItsBacklog(t *testing.T) {
 	if _, _, err := e.Queues().Change(t.Context(), a, "new", queue.Change{}, true); !errors.Is(err, ErrOverloaded) {
 		t.Errorf("a new queue on a full disk: %v", err)
 	}
-	if _, err := e.Queues().Delete(t.Context(), a, "q", false); !errors.Is(err, queue.ErrNotEmpty) {
+	if _, err := e.Queues().Delete(t.Context(), a, "q", false, time.Time{}); !errors.Is(err, queue.ErrNotEmpty) {
 		t.Errorf("without cancel: %v", err)
 	}
-	if n, err := e.Queues().Delete(t.Context(), a, "q", true); err != nil || n != backlog || e.state().Pending() != 0 {
+	if n, err := e.Queues().Delete(t.Context(), a, "q", true, time.Time{}); err != nil || n != backlog || e.state().Pending() != 0 {
 		t.Fatalf("%d are canceled and %d pending: %v", n, e.state().Pending(), err)
 	}
 	if _, err := e.Queues().Get(a, "q"); !errors.Is(err, ErrNotFound) || await(t, e, a, ids[backlog-1]).Status != StatusCanceled {
@@ -219,7 +219,7 @@ func TestSendsCreateQueuesUpToTheLimit(t *testing.T) {
 	e := openEngine(t, testOptions(t, vfs.NewMem()))
 	a, target := newAccount(t, e), receiver(t, func(http.ResponseWriter, *http.Request) {})
 	delivered := await(t, e, a, enqueue(t, e, a, target, 1, nil)[0])
-	_, err := e.Queues().Delete(t.Context(), a, "q", false)
+	_, err := e.Queues().Delete(t.Context(), a, "q", false, time.Time{})
 	must.NoError(t, err)
 	var cmds [][]byte
 	for i := range queue.MaxPerAccount - 1 {

@@ -111,7 +111,7 @@ func TestStatisticsCountADeliveryOnceForEachResult(t *testing.T) {
 		s.replay(ids...)
 		must.Equal(t, "after the same results", totals(), "4 accepted, 1 delivered, 3 failed, 8 failed attempts")
 		s.replay(s.postOnce("/404,200", nil), s.postOnce("/200,404", nil))
-		must.Equal(t, "after other results", totals(), "6 accepted, 3 delivered, 5 failed, 10 failed attempts")
+		must.Equal(t, "after other results", totals(), "6 accepted, 3 delivered, 4 failed, 10 failed attempts")
 	})
 }
 

@@ -107,7 +107,7 @@ func TestAutoMakesABackupWhenTheLogDoesNotSuffice(t *testing.T) {
 				s.expect("27-03-01 27-03-03")
 				s.expectCondition(c.kind, "")
 				s.passDays(1)
-				s.Request()
+				s.Request(requester)
 				pass(pollInterval)
 				s.expect("27-03-01 27-03-03 27-03-04")
 			})

@@ -129,7 +129,7 @@ func TestTwoWritersBothMoveAndNeitherDeletes(t *testing.T) {
 					words = "before a"
 				}
 				copied := original.startBeside(volume, func(s *server) { s.options.Keep = Keep{Last: 1, Logs: 1} })
-				copied.Request()
+				copied.Request(requester)
 				original.commit("a")
 				copied.commit("x")
 				pass(2 * time.Minute)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/engine/backup"
+	"github.com/harepost/harepost/internal/audit"
 	"github.com/harepost/harepost/internal/cron"
 	"github.com/harepost/harepost/internal/lineage"
 )
@@ -93,7 +94,8 @@ type progress struct {
 	beganAt    time.Time // of the run
 	advancedAt time.Time // by the monotonic clock: when the run began, or last transferred data
 
-	request request // the result of the latest Request
+	request   request     // the result of the latest Request
+	requester audit.Actor // of that request
 
 	known     map[string]bool // the backups from the first listing and the writer's own; nil before it
 	contested error           // set if the lineage has a second writer; also says why a split failed
@@ -210,10 +212,10 @@ func (w *writer) keepBackingUp(ctx context.Context) {
 
 // Request makes the leader begin a backup immediately, even during the delay after a failure. It
 // returns false while a backup is running. A change of the leader drops the request.
-func (s *Scheduler) Request() (accepted bool) {
+func (s *Scheduler) Request(by audit.Actor) (accepted bool) {
 	s.update(func(p *progress) {
 		if accepted = !p.running && p.request != requestRunning; accepted {
-			p.request = requestRunning
+			p.request, p.requester = requestRunning, by
 		}
 	})
 	return accepted
@@ -274,11 +276,14 @@ func (s *Scheduler) noteLast(e entry) {
 // try makes a backup if one is due or requested, and records the result.
 func (w *writer) try(ctx context.Context) {
 	r, lackedBase, now := run{writer: w}, false, w.Source.Now()
+	actor := audit.Actor{Type: audit.Server, Name: "scheduled backup"}
 	w.update(func(p *progress) {
 		p.running, p.beganAt, p.advancedAt = true, now, time.Now()
-		r.isRequested, lackedBase = p.request.isOwed(), p.lacksBase()
+		if r.isRequested, lackedBase = p.request.isOwed(), p.lacksBase(); r.isRequested {
+			actor = p.requester
+		}
 	})
-	err := r.backUp(ctx)
+	err := r.backUp(audit.WithActor(ctx, actor))
 
 	w.mu.Lock()
 	defer w.mu.Unlock()

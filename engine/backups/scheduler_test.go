@@ -189,31 +189,34 @@ func (s *server) expectRequest(want request, staged int64) {
 func TestRequestIsRefusedWhileABackupRuns(t *testing.T) {
 	withThreeBackups(t, func(t *testing.T, s *server, _ string) {
 		s.takes.Store(int64(time.Minute))
-		must.Equal(t, "two requests", []bool{s.Request(), s.Request()}, []bool{true, false})
+		must.Equal(t, "two requests", []bool{s.Request(requester), s.Request(requester)}, []bool{true, false})
 		s.expectRequest(requestRunning, 3)
 		pass(10 * time.Second)
-		must.Equal(t, "a request during the backup", s.Request(), false)
+		must.Equal(t, "a request during the backup", s.Request(requester), false)
 		pass(time.Hour)
 		s.expectRequest(requestSucceeded, 4)
 		s.expect("27-03-01 27-03-02 27-03-03 27-03-03") // the day's scheduled backup stays
 		must.Equal(t, "the next backup", s.Status().NextAt.Format(time.RFC3339), "2027-03-04T03:00:00Z")
+		must.Equal(t, "who has made it", s.stagedFor.Load().Name, requester.Name)
+		pass(24 * time.Hour)
+		must.Equal(t, "who has made the next", s.stagedFor.Load().Name, "scheduled backup")
 	})
 }
 
 func TestRequestedBackupIsRetriedAndEndsTheRetryDelay(t *testing.T) {
 	withThreeBackups(t, func(t *testing.T, s *server, _ string) {
 		s.deniesReads.Store(true)
-		s.Request()
+		s.Request(requester)
 		pass(time.Hour)
 		s.expectRequest(requestFailed, 4)
 		s.expectMetrics(`{result="failed"} 6`, "harepost_backup_overdue_seconds 0")
 		s.deniesReads.Store(false)
-		s.Request()
+		s.Request(requester)
 		pass(pollInterval)
 		s.expectRequest(requestSucceeded, 5) // the first copy is an hour old
 		must.Equal(t, "the error", s.Status().Error, "")
 
-		s.Request()
+		s.Request(requester)
 		s.follows.Store(true)
 		pass(pollInterval)
 		s.expectRequest("", 5)

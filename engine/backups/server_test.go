@@ -117,6 +117,8 @@ func (d *disk) Activate(ctx context.Context) (bool, error) {
 
 // A server is a Source with a scheduler and a clock that the test sets. It must run in a bubble.
 type server struct {
+	stagedFor atomic.Pointer[audit.Actor] // of the last backup
+
 	Target // its faults follow
 	*Scheduler
 	*disk
@@ -210,6 +212,8 @@ func (s *server) commit(words ...string) {
 }
 
 func (s *server) Stage(ctx context.Context, send func(backup.Manifest, int64, func(io.Writer) error) error) error {
+	actor, _ := audit.ActorOf(ctx)
+	s.stagedFor.Store(&actor)
 	if s.staged.Add(1); s.damagesData.Load() {
 		return errors.New("the data is damaged")
 	}
@@ -435,3 +439,5 @@ func (s *server) expectRestore(want Want, words string) *Log {
 	must.Equal(s.t, "the restored data", strings.Join(got, " "), words)
 	return l
 }
+
+var requester = audit.Actor{Type: audit.OperatorToken, Name: "on call"}

@@ -105,7 +105,7 @@ func TestRestoreClaimsNoTimeAfterItsLastEntriesWereRead(t *testing.T) {
 func TestDeposedLeaderIsNoSecondWriter(t *testing.T) {
 	withThreeBackups(t, func(t *testing.T, first *server, _ string) {
 		first.putTakes.Store(int64(40 * time.Second)) // its part, heartbeat and backup arrive late
-		first.Request()
+		first.Request(requester)
 		first.commit("a", "b", "c", "d", "e", "f", "g", "h", "i", "j")
 		first.follows.Store(true)
 		second := first.startBeside(first.disk)

@@ -106,7 +106,7 @@ func TestMovedServerWaitsIfItsOriginalHasNewerData(t *testing.T) {
 		}, want: lineage.Active},
 		"only in a backup": {shipsNoLog: true, between: func(s *server) {
 			s.commit("b")
-			s.Request()
+			s.Request(requester)
 			pass(time.Minute)
 		}, want: lineage.OriginalAhead},
 		"an earlier time was chosen": {isEarlier: true, between: func(s *server) { s.commit("b") }, want: lineage.Active},
@@ -167,14 +167,14 @@ func TestRequestedBackupsKeepTheReachOfTheLog(t *testing.T) {
 		s.ship("a")
 		yesterday := s.Now()
 		s.ship("b")
-		s.Request()
+		s.Request(requester)
 		pass(time.Minute)
 		s.passDays(1)
 		s.ship("c")
 		beforePurge := s.Now()
 		for _, word := range []string{"delivery.purged", "d", "e"} {
 			s.ship(word)
-			s.Request()
+			s.Request(requester)
 			pass(time.Minute)
 		}
 		must.Equal(t, "the gap before the purge", s.expectRestore(Want{Before: beforePurge}, "a b c").Gap, "")
@@ -206,7 +206,7 @@ func TestLogOfAnAbandonedHistoryIsNotReplayedOntoABackupOfRelease030(t *testing.
 		must.NoError(t, os.Rename(logs, logs+".hidden"))
 		older := upgraded.startBeside(beforeUpgrade, func(s *server) { s.version, s.options.LogInterval, s.options.Keep.Logs = "0.3.0", 0, 9 })
 		older.commit("x")
-		older.Request()
+		older.Request(requester)
 		pass(time.Minute)
 		older.stop()
 		must.NoError(t, os.Rename(logs+".hidden", logs))

@@ -96,7 +96,7 @@ func TestLongLogIsListedFromItsBackupAPageAMinute(t *testing.T) {
 		s.stop()
 		s.addParts(old)
 		s = s.startBeside(s.disk)
-		s.Request()
+		s.Request(requester)
 		pass(time.Minute)
 		s.stop()
 		files := s.addParts(recent)
@@ -125,7 +125,7 @@ func TestWatchFindsThePartInWhichABackupLies(t *testing.T) {
 			d.commands = append(d.commands, s.Now().Format(time.RFC3339Nano)+" x")
 		}
 		s = s.startBeside(d, func(s *server) { s.options.LogInterval = 0 })
-		s.Request()
+		s.Request(requester)
 		s.commit(strings.Fields("y y")...) // the backup begins between the two
 		s.stop()
 		s = s.startBeside(d)

@@ -22,10 +22,25 @@ type Control struct {
 	After   delivery.ID // the job's cursor after this step
 	Last    bool        // it is the job's last step
 	IDs     []delivery.ID
+
+	// Unsubscribed is the reason of a cancellation of messages. It needs protocol.Release0_12.
+	Unsubscribed bool
 }
 
+// unsubscribedKind is the stored kind of a cancellation with Control.Unsubscribed.
+const unsubscribedKind = job.Cancel | 1<<7
+
 func controlFields(c *codec.Coder, v *Control) {
-	codec.Byte(c, &v.Kind)
+	kind := v.Kind
+	if v.Unsubscribed {
+		kind = unsubscribedKind
+	}
+	codec.Byte(c, &kind)
+	if c.Decoding() {
+		if v.Kind, v.Unsubscribed = kind, kind == unsubscribedKind; v.Unsubscribed {
+			v.Kind = job.Cancel
+		}
+	}
 	c.Check(v.Kind >= job.Replay && v.Kind <= job.Purge)
 	codec.ID(c, &v.Account)
 	c.Int64(&v.At)

@@ -23,7 +23,7 @@ type Timing struct {
 
 // An Attempt is the record of one attempt.
 type Attempt struct {
-	Number        int // from 1
+	Number        int // from 1; 0 for the cancellation in the history of a message
 	Outcome       Outcome
 	Failure       Failure // only of a send; it needs protocol.Release0_12
 	HTTPStatus    int     // 0: no response
@@ -49,7 +49,7 @@ type Attempt struct {
 	ResponseHeaders []byte
 
 	Manual   bool // a resend, a recovery or a change that keeps the retries asked for it
-	Withheld bool // the endpoint's transformation, or its filter, has canceled the request
+	Withheld bool // the message was canceled: by a person, or by its endpoint's transformation or filter
 
 	// Confidential means that the response and RemoteIP may reveal a script's variables or URL.
 	Confidential bool
@@ -249,7 +249,7 @@ func ReadAttempt(r *wire.Reader) Attempt {
 	if len(in.Rest()) > 0 {
 		a.HadCompanysVariables = in.Bool()
 	}
-	if in.Err() != nil || a.Number == 0 || a.Outcome < OutcomeDelivered || a.Outcome > OutcomeRejected || a.Failure > MayHaveWorked {
+	if in.Err() != nil || a.Number == 0 && !a.Withheld || a.Outcome < OutcomeDelivered || a.Outcome > OutcomeRejected || a.Failure > MayHaveWorked {
 		r.Fail()
 	}
 	return a

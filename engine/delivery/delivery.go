@@ -3,7 +3,6 @@ package delivery
 import (
 	"cmp"
 	"net"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -56,6 +55,10 @@ type Delivery struct {
 	Headers     []Header
 	Body        []byte
 	BodyDropped bool // retention dropped the body
+
+	IsResend bool // see Resends.IsChosen
+
+	past past
 }
 
 // View decodes a row into a delivery, without its body. Strings and bytes
@@ -99,6 +102,7 @@ func View(status Status, w *Row) (Delivery, error) {
 		Attempts:       attempts,
 	}
 	d.Callback, d.FailureCallback = rec.Callback, rec.FailureCallback
+	d.IsResend, d.past = w.Resends.IsChosen() || rec.Message.Manual, pastOf(w, &rec)
 	if rec.ExpiresAt != 0 {
 		d.ExpiresAt = time.UnixMilli(rec.ExpiresAt).UTC()
 	}
@@ -174,133 +178,10 @@ func (w *Row) plannedDue(rec *Record, attempts []Attempt) int64 {
 	return rec.NotBefore
 }
 
-// A Filter selects deliveries; a zero field selects all.
-type Filter struct {
-	Status         Status
-	TargetPrefix   string
-	Host           string
-	Label          string
-	IdempotencyKey string
-	OrderingKey    string
-	Since, Until   time.Time // Since <= CreatedAt < Until
-	Dead           bool      // dead letters only: dead_letter and rejected
-	Pending        bool      // queued and retrying only; together with Dead, either
-
-	Failed         bool // retrying deliveries and dead letters only
-	TargetContains string
-	Destination    string // see Delivery.Destination
-	Cause          string // see Delivery.Cause
-	ResponseStatus string // of the last attempt: "503", a class such as "5xx", or NoResponse
-
-	App, Endpoint [20]byte // see MessagePart
-	EventType     string
-	UpdatedSince  time.Time // UpdatedSince <= UpdatedAt
-	FailedSince   time.Time // an attempt that failed has ended then or later
-
-	Queue, ScheduleID, CallbackOf string // see Params
-	KeyID                         uint64 // see Params
-
-	// Payload is a text in the body, as in fanout.Search. Match ignores it, because a Delivery in a list has no body.
-	Payload string
-
-	// AsOf selects only the deliveries that also passed the filter just before that time.
-	AsOf time.Time
-}
-
-// NoResponse is the Filter.ResponseStatus of deliveries whose last attempt got no response.
-const NoResponse = "none"
-
-// Wants reports whether deliveries of a status can pass the filter.
-func (f *Filter) Wants(s Status) bool {
-	return (f.Status == 0 || f.Status == s) && (!f.Dead && !f.Pending || f.Dead && s.Dead() || f.Pending && !s.Final()) &&
-		(!f.Failed || s == Retrying || s.Dead())
-}
-
-// Match reports whether d passes the filter.
-func (f *Filter) Match(d *Delivery) bool {
-	return f.matchNow(d) && (f.AsOf.IsZero() || f.matchedEarlier(d))
-}
-
-// matchedEarlier reports whether d passed the filter just before AsOf. No row keeps its former states,
-// so the state is derived from the attempts. A delivery that was finished then and has changed since
-// does not pass.
-func (f *Filter) matchedEarlier(d *Delivery) bool {
-	switch {
-	case !d.CreatedAt.Before(f.AsOf):
-		return false
-	case d.UpdatedAt.Before(f.AsOf):
-		return true
-	case !d.ReplayDue.Before(f.AsOf):
-		return false
-	}
-	was := *d
-	was.Status, was.LastStatus, was.UpdatedAt, was.Attempts = Queued, 0, d.CreatedAt, nil
-	for i, a := range d.Attempts {
-		if a.CreatedAt.Before(f.AsOf) {
-			was.Status, was.LastStatus, was.UpdatedAt, was.Attempts = Retrying, a.HTTPStatus, a.CreatedAt, d.Attempts[:i+1]
-		}
-	}
-	n := len(was.Attempts)
-	wasFinished := n > 0 && was.Attempts[n-1].NextAttemptAt.IsZero() && d.ReplayDue.Before(was.UpdatedAt)
-	return !wasFinished && f.matchNow(&was)
-}
-
-func (f *Filter) matchNow(d *Delivery) bool {
-	switch {
-	case !f.Wants(d.Status),
-		!strings.HasPrefix(d.Target, f.TargetPrefix),
-		f.Host != "" && d.Host != f.Host,
-		f.IdempotencyKey != "" && d.IdempotencyKey != f.IdempotencyKey,
-		f.OrderingKey != "" && strings.TrimSpace(d.OrderingKey) != f.OrderingKey, // an endpoint's ends with a space
-		!f.Since.IsZero() && d.CreatedAt.Before(f.Since),
-		!f.Until.IsZero() && !d.CreatedAt.Before(f.Until),
-		!strings.Contains(d.Target, f.TargetContains),
-		f.Cause != "" && d.Cause() != f.Cause,
-		f.ResponseStatus != "" && !f.matchResponse(d),
-		f.App != [20]byte{} && d.Message.App != f.App,
-		f.Endpoint != [20]byte{} && d.Message.Endpoint != f.Endpoint,
-		f.EventType != "" && d.Message.EventType != f.EventType,
-		f.Queue != "" && d.Queue != f.Queue,
-		f.ScheduleID != "" && d.ScheduleID != f.ScheduleID,
-		f.CallbackOf != "" && d.CallbackOf != f.CallbackOf,
-		f.KeyID != 0 && d.KeyID != f.KeyID,
-		d.UpdatedAt.Before(f.UpdatedSince),
-		!f.FailedSince.IsZero() && !slices.ContainsFunc(d.Attempts, f.matchFailure),
-		f.Destination != "" && d.Destination() != f.Destination:
-		return false
-	}
-	return f.Label == "" || slices.Contains(d.Labels, f.Label)
-}
-
-// Mark returns a text that is in the encoded record of every delivery that passes the filter. It is
-// empty if the filter names none.
-func (f *Filter) Mark() string {
-	return cmp.Or(f.IdempotencyKey, f.CallbackOf, f.OrderingKey, f.Label, f.ScheduleID, f.Queue, f.EventType)
-}
-
-func (f *Filter) matchFailure(a Attempt) bool {
-	return a.Error != "" && !a.CreatedAt.Before(f.FailedSince)
-}
-
-func (f *Filter) matchResponse(d *Delivery) bool {
-	if d.LastStatus == 0 {
-		return f.ResponseStatus == NoResponse && len(d.Attempts) > 0
-	}
-	if class, ok := strings.CutSuffix(f.ResponseStatus, "xx"); ok {
-		return class == strconv.Itoa(d.LastStatus/100)
-	}
-	return f.ResponseStatus == strconv.Itoa(d.LastStatus)
-}
-
 // A Page is one page of a list, newest first. Next is the cursor for the following page, or zero on
 // the last. A page examines a bounded number of rows, so with a filter it may be short or empty
 // although Next is set.
 type Page struct {
 	Deliveries []Delivery
 	Next       ID
-}
-
-// ChangedSince returns the earliest last change of a delivery that passes f, and is no earlier than the others.
-func (f *Filter) ChangedSince(others ...time.Time) time.Time {
-	return slices.MaxFunc(append([]time.Time{f.UpdatedSince, f.FailedSince}, others...), time.Time.Compare)
 }

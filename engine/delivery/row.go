@@ -8,7 +8,8 @@ import (
 )
 
 const (
-	rowVersion = 1
+	rowVersion        = 1
+	retargetedVersion = 2 // adds RetargetedAt and RetargetedAgain to Amended; since protocol.Release0_12
 
 	maxAttempts = 1 << 16
 	maxRevision = 1 << 50
@@ -81,6 +82,9 @@ type Amended struct {
 	Timed  int // the last revision that moved the next attempt, or 0
 
 	FirstURL string // the target that was accepted; empty until that changes
+
+	RetargetedAt    int64 // when the target last changed, in Unix milliseconds; 0 if that is not known
+	RetargetedAgain bool  // the target before that change was not FirstURL
 }
 
 // Revision returns the number of the last change, or 0.
@@ -103,6 +107,9 @@ type Resends struct {
 
 // Any reports whether the delivery has been resent.
 func (r *Resends) Any() bool { return r.Waiting > 0 || r.Made > 0 }
+
+// IsChosen reports whether a person has asked for the next attempt of this message at this endpoint.
+func (r *Resends) IsChosen() bool { return r.Waiting > 0 && !r.ByChange }
 
 func (r *Resends) append(dst []byte) []byte {
 	flags := byte(0)
@@ -158,7 +165,11 @@ func AppendRow(dst []byte, w *Row) []byte {
 		flags |= rowAmended
 	}
 	dst = slices.Grow(dst, len(w.Record)+len(w.Attempts)+len(w.Body)+32)
-	dst = append(dst, rowVersion, flags)
+	version := byte(rowVersion)
+	if w.Amended.RetargetedAt != 0 {
+		version = retargetedVersion
+	}
+	dst = append(dst, version, flags)
 	dst = binary.AppendVarint(dst, w.UpdatedAt)
 	if w.Replayed {
 		dst = binary.AppendUvarint(dst, uint64(w.Base))
@@ -177,6 +188,9 @@ func AppendRow(dst []byte, w *Row) []byte {
 	if flags&rowAmended != 0 {
 		dst = wire.AppendString(binary.AppendUvarint(binary.AppendUvarint(dst, uint64(a.Edited)), uint64(a.Timed)), a.FirstURL)
 	}
+	if version == retargetedVersion {
+		dst = wire.AppendBool(binary.AppendVarint(dst, a.RetargetedAt), a.RetargetedAgain)
+	}
 	dst = wire.AppendBytes(dst, w.Record)
 	dst = binary.AppendUvarint(dst, uint64(w.Count))
 	dst = wire.AppendBytes(dst, w.Attempts)
@@ -189,7 +203,8 @@ func AppendRow(dst []byte, w *Row) []byte {
 // DecodeRow decodes a row. The parts alias b.
 func DecodeRow(b []byte) (Row, error) {
 	r := wire.NewReader(b)
-	if r.Byte() != rowVersion {
+	version := r.Byte()
+	if version != rowVersion && version != retargetedVersion {
 		r.Fail()
 	}
 	flags := r.Byte()
@@ -214,7 +229,12 @@ func DecodeRow(b []byte) (Row, error) {
 		}
 	}
 	if flags&rowAmended != 0 {
-		if w.Amended = (Amended{r.Int(maxRevision), r.Int(maxRevision), r.String()}); w.Amended.Revision() == 0 {
+		if w.Amended = (Amended{Edited: r.Int(maxRevision), Timed: r.Int(maxRevision), FirstURL: r.String()}); w.Amended.Revision() == 0 {
+			r.Fail()
+		}
+	}
+	if a := &w.Amended; version == retargetedVersion {
+		if a.RetargetedAt, a.RetargetedAgain = r.Varint(), r.Bool(); a.RetargetedAt == 0 {
 			r.Fail()
 		}
 	}

@@ -37,15 +37,16 @@ const (
 	// Missing selects the subscribed messages of the period that have no delivery to the endpoint.
 	Missing SelectionKind = 2
 
-	// Attempted selects the messages of the period that have an attempt at the endpoint.
+	// Attempted selects the messages of the period that have an attempt at the endpoint. It leaves out
+	// those that a person has canceled, unless Status asks for them.
 	Attempted SelectionKind = 3
 
 	// Stored selects all messages of the application, to expunge them. It has no endpoint or Since.
 	Stored SelectionKind = 4
 
 	// Missed selects the messages of the period that were meant for the endpoint, have never arrived
-	// and do not wait: it was disabled, or their attempts have failed. It leaves out those that a person,
-	// a script or the receiver has given up.
+	// and do not wait: it was disabled or did not subscribe for a time, or their attempts have failed. It leaves
+	// out those that a person, a script or the receiver has given up.
 	Missed SelectionKind = 5
 )
 

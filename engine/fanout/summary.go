@@ -10,16 +10,17 @@ const (
 	OutcomeFailed    Outcome = "failed"    // it has not arrived, and no attempt is planned
 	OutcomePending   Outcome = "pending"   // it waits for an attempt
 	OutcomeDelivered Outcome = "delivered" // it has arrived
+	OutcomeCanceled  Outcome = "canceled"  // see IsCancellation
 	OutcomeSkipped   Outcome = "skipped"   // the endpoint was left out, see Skip, or its transformation canceled it
 	OutcomeUnmatched Outcome = "unmatched" // no endpoint subscribed to it
 )
 
 // Outcomes lists the outcomes by rank.
-var Outcomes = [...]Outcome{OutcomeFailed, OutcomePending, OutcomeDelivered, OutcomeSkipped, OutcomeUnmatched}
+var Outcomes = [...]Outcome{OutcomeFailed, OutcomePending, OutcomeDelivered, OutcomeCanceled, OutcomeSkipped, OutcomeUnmatched}
 
 // A Summary counts the endpoints of a message by its status there.
 type Summary struct {
-	Failed, Pending, Delivered, Skipped int
+	Failed, Pending, Delivered, Canceled, Skipped int
 
 	// Exact is false if endpoints may be missing from the counts: release 0.2.0 did not store the
 	// skipped ones, and retention may keep a message longer than its attempts.
@@ -33,7 +34,7 @@ type Summary struct {
 // Outcome returns the message's status. A skipped endpoint ranks below a delivery, or an endpoint
 // that is disabled for good would hide the status at all others.
 func (s *Summary) Outcome() Outcome {
-	for i, n := range [...]int{s.Failed, s.Pending, s.Delivered, s.Skipped} {
+	for i, n := range [...]int{s.Failed, s.Pending, s.Delivered, s.Canceled, s.Skipped} {
 		if n > 0 {
 			return Outcomes[i]
 		}

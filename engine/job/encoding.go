@@ -24,6 +24,7 @@ const (
 	resendVersion   = 4 // has Messages and Error instead of the filter
 	customerVersion = 5 // adds the other fields of release 0.3.0 to extendedVersion
 	taggedVersion   = 6 // adds at least one tagged field to customerVersion, at the job's end
+	requestVersion  = 7 // has Request, and then one of the other versions
 )
 
 func (j *Job) version() byte {
@@ -48,14 +49,28 @@ func (j *Job) Append(dst []byte) []byte { return codec.Append(dst, j, jobFields)
 // Read decodes a job from r. Strings alias r's input.
 func (j *Job) Read(r *wire.Reader) { *j = codec.Read(r, jobFields) }
 
+// versionFields stores the version and Request, and returns the version of the other fields.
+func versionFields(c *codec.Coder, j *Job) byte {
+	outer := j.version()
+	if j.Request != 0 {
+		outer = requestVersion
+	}
+	if outer = c.Versions(outer, requestVersion); outer != requestVersion {
+		return outer
+	}
+	c.Uint64(&j.Request)
+	c.Check(j.Request != 0)
+	return c.Versions(j.version(), taggedVersion)
+}
+
 func jobFields(c *codec.Coder, j *Job) {
-	version := c.Versions(j.version(), taggedVersion)
+	version := versionFields(c, j)
 	codec.ID(c, &j.ID)
 	codec.ID(c, &j.Account)
 	codec.Byte(c, &j.Kind)
 	c.Check(j.Kind.Valid() && j.Kind.OfMessages() == (version == resendVersion))
 	codec.Byte(c, &j.Status)
-	c.Check(j.Status >= Running && j.Status <= Canceled)
+	c.Check(j.Status >= Running && j.Status <= Canceled || j.Status == Counted && j.Request != 0)
 	c.Count(&j.RatePerSecond, 1<<40)
 	c.Int64(&j.Matched)
 	c.Int64(&j.Done)
@@ -72,7 +87,7 @@ func jobFields(c *codec.Coder, j *Job) {
 		return
 	}
 	fixedFilterFields(c, &j.Filter, version)
-	if j.Kind == Change { // older releases refuse the kind
+	if j.Kind == Change && j.Status != Counted { // older releases refuse the kind
 		changeField(c, j)
 	}
 	if version == taggedVersion {

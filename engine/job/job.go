@@ -87,6 +87,9 @@ const (
 	Running  Status = 1
 	Done     Status = 2
 	Canceled Status = 3
+
+	// Counted marks the count of a dry run. It is stored like a job, but is none, and no list has it.
+	Counted Status = 4
 )
 
 // String returns the name used in the API.
@@ -111,12 +114,16 @@ type Job struct {
 	Filter        delivery.Filter // in the state, its Payload is encoded, and may be encrypted
 	RatePerSecond int             // deliveries per second; 0 for no limit
 	Status        Status
-	Matched       int64       // deliveries that matched at the start; -1 while being counted
+	Matched       int64       // deliveries that its dry run counted, or that matched at the start; -1 while being counted
 	Done          int64       // deliveries that the job changed
 	Skipped       int64       // deliveries that had changed before the job reached them
 	After         delivery.ID // the cursor; zero at the start. For Expunge, the first id to spare
 	CreatedAt     time.Time
 	UpdatedAt     time.Time
+
+	// Request identifies the selection and the action of a job or a count that has an AsOf. It is never shown,
+	// and needs protocol.Release0_12.
+	Request uint64
 
 	// Change is set for that kind, without the values of its headers. It is shared and read-only.
 	Change *amend.Change

@@ -76,7 +76,7 @@ func (ap *applier) amend(b *writeBatch, cmd *command.Amend, c *command.Control, 
 	if hasMoved || wouldDelayResend {
 		return false, nil // its next attempt has changed since the leader read it
 	}
-	if ok, err := replaceRecord(&w, &rec, m); !ok || len(m.Record) == 0 && next == was {
+	if ok, err := ap.replaceRecord(c, &w, &rec, m, effect); !ok || len(m.Record) == 0 && next == was {
 		return ok, err
 	}
 	next.Lane.Destination, next.URL, w.UpdatedAt = rec.Destination(), rec.Target.URLHash(), c.At
@@ -124,7 +124,7 @@ func (ap *applier) findRow(b *writeBatch, a account.ID, id delivery.ID) (row []b
 
 // replaceRecord gives a row, and its decoded record rec, the record of an amendment that has one.
 // It returns false if that was made from an earlier record.
-func replaceRecord(w *delivery.Row, rec *delivery.Record, m *command.Amendment) (ok bool, err error) {
+func (ap *applier) replaceRecord(c *command.Control, w *delivery.Row, rec *delivery.Record, m *command.Amendment, effect *Effect) (ok bool, err error) {
 	if len(m.Record) == 0 {
 		return true, nil
 	}
@@ -139,8 +139,14 @@ func replaceRecord(w *delivery.Row, rec *delivery.Record, m *command.Amendment) 
 	if rec.ID != old.ID || rec.Account != old.Account || rec.BodyCRC != old.BodyCRC || rec.OfMessage() {
 		return false, fmt.Errorf("the record belongs to another delivery: %w", wire.ErrMalformed)
 	}
-	if rec.Target.URL != old.Target.URL {
-		w.Amended.FirstURL = cmp.Or(w.Amended.FirstURL, old.Target.URL)
+	if a := &w.Amended; rec.Target.URL != old.Target.URL {
+		if ap.stamp.Version >= protocol.Release0_12 {
+			a.RetargetedAt, a.RetargetedAgain = max(c.At, 1), a.FirstURL != ""
+		}
+		a.FirstURL = cmp.Or(a.FirstURL, old.Target.URL)
+	}
+	if rec.Destination() != old.Destination() {
+		effect.Recounts = append(effect.Recounts, Recount{Moved, w.Record, c.At})
 	}
 	return true, nil
 }

@@ -30,6 +30,31 @@ type Effect struct {
 	Changed  int
 	Requeued []Requeued
 	Canceled []Requeued // removed from the disk queue or from memory
+	Recounts []Recount
+}
+
+// A Recount is a change of a delivery that the statistics must follow, although it is no attempt.
+type Recount struct {
+	Kind   RecountKind
+	Record []byte // of the delivery; the caller must not keep it
+	At     int64  // Unix milliseconds
+}
+
+// A RecountKind says what has happened to a delivery.
+type RecountKind uint8
+
+// The kinds.
+const (
+	Created RecountKind = iota // by a resend, for a message that had no delivery at its endpoint
+	Moved                      // to the destination of its record
+	Revived                    // it had become a dead letter at that time
+)
+
+// noteRevived reports that a finished delivery is pending again.
+func (e *Effect) noteRevived(f *Stored) {
+	if f.Status.Dead() {
+		e.Recounts = append(e.Recounts, Recount{Revived, f.Row.Record, f.Row.UpdatedAt})
+	}
 }
 
 // maxReplayAttempts is the number of attempts above which a delivery cannot be replayed. It keeps
@@ -160,7 +185,7 @@ func (ap *applier) replay(b *writeBatch, c *command.Control, id delivery.ID, m *
 	}
 	due := max(c.At, 0)
 	if m != nil {
-		if ok, err := replaceRecord(&w, &rec, m); !ok {
+		if ok, err := ap.replaceRecord(c, &w, &rec, m, effect); !ok {
 			return false, err
 		}
 		due = max(due, m.Due)
@@ -177,6 +202,7 @@ func (ap *applier) replay(b *writeBatch, c *command.Control, id delivery.ID, m *
 	if err := ap.remove(b, &f.place, !w.HasBody); err != nil {
 		return false, err
 	}
+	effect.noteRevived(&f)
 	w.UpdatedAt, w.Replayed, w.Base, w.ReplayDue, w.Resends = c.At, true, w.Count, due, delivery.Resends{}
 	w.MovedFrom, w.MovedTo = 0, 0
 	b.pending++
@@ -317,7 +343,7 @@ func (ap *applier) cancelStored(b *writeBatch, c *command.Control, f *Stored, ef
 // only the further attempts are canceled.
 func (ap *applier) putCanceled(b *writeBatch, c *command.Control, id delivery.ID, w *delivery.Row, body []byte, from origin) error {
 	w.UpdatedAt = ap.behindFence(c.At)
-	if err := ap.messages.noteCanceled(b, w, from); err != nil {
+	if err := ap.messages.noteCanceled(b, w, from, c.Unsubscribed); err != nil {
 		return err
 	}
 	b.pending--
@@ -347,6 +373,12 @@ func (ap *applier) recordCanceled(b *writeBatch, c *command.Attempt) error {
 	if err := ap.messages.noteAttempt(b, c, &w, fromCanceled); err != nil {
 		return err
 	}
+	var rec delivery.Record
+	if err := w.DecodeRecord(&rec); err != nil {
+		return err
+	}
+	b.late, b.repeated = true, !rec.OfMessage() || w.Arrived
+	b.attempt = attemptRecords{rec.Destination(), w.Record, c.Record}
 	w.Count, w.Attempts = c.Number, append(append([]byte(nil), w.Attempts...), c.Record...)
 	if c.Status == delivery.Delivered && c.URL != "" && ap.mirrors() {
 		if err := ap.remove(b, &f.place, false); err != nil {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/fanout"
@@ -26,6 +27,8 @@ type jobs struct {
 	m       map[account.ID]map[job.ID]*job.Job
 	queues  map[jobQueue][]*job.Job // the running jobs, oldest first
 	running int
+
+	lastCount time.Time // when the newest count was stored
 }
 
 // A jobQueue identifies one endpoint's jobs, of which only the oldest advances. A customer's
@@ -80,6 +83,9 @@ func (js *jobs) put(j job.Job) {
 	}
 	js.dequeue(js.m[j.Account][j.ID])
 	js.m[j.Account][j.ID] = &j
+	if j.Status == job.Counted && j.UpdatedAt.After(js.lastCount) {
+		js.lastCount = j.UpdatedAt
+	}
 	if j.Status == job.Running {
 		q := queueOfJob(&j)
 		i, _ := slices.BinarySearchFunc(js.queues[q], &j, compareJobs)
@@ -118,7 +124,10 @@ func (js *jobs) remove(a account.ID, id job.ID) {
 }
 
 // Job returns a job of an account.
-func (s *State) Job(a account.ID, id job.ID) (job.Job, bool) { return s.jobs.get(a, id) }
+func (s *State) Job(a account.ID, id job.ID) (job.Job, bool) {
+	j, ok := s.jobs.get(a, id)
+	return j, ok && j.Status != job.Counted
+}
 
 // Jobs returns the jobs of an account, newest first.
 func (s *State) Jobs(a account.ID) []job.Job {
@@ -127,6 +136,22 @@ func (s *State) Jobs(a account.ID) []job.Job {
 
 // JobsWhere is like Jobs for the jobs that match. match must not change a job or use the state.
 func (s *State) JobsWhere(a account.ID, match func(*job.Job) bool) []job.Job {
+	return s.jobsAndCounts(a, func(j *job.Job) bool { return j.Status != job.Counted && match(j) })
+}
+
+// JobsOfRequest returns the jobs and the count that have a Job.Request, newest first.
+func (s *State) JobsOfRequest(a account.ID, request uint64) []job.Job {
+	return s.jobsAndCounts(a, func(j *job.Job) bool { return j.Request == request })
+}
+
+// LastCount returns when the last count of a dry run was stored, or the zero time.
+func (s *State) LastCount() time.Time {
+	s.jobs.mu.RLock()
+	defer s.jobs.mu.RUnlock()
+	return s.jobs.lastCount
+}
+
+func (s *State) jobsAndCounts(a account.ID, match func(*job.Job) bool) []job.Job {
 	s.jobs.mu.RLock()
 	defer s.jobs.mu.RUnlock()
 	var found []*job.Job
@@ -181,12 +206,15 @@ type jobGroup struct {
 
 // groupsOfJob returns the groups that a job is in. An application has its own, so that one customer
 // cannot displace the jobs of the account or of other customers. The company's jobs are counted apart
-// from those that customers start.
+// from those that customers start, and the counts of dry runs apart from both.
 func groupsOfJob(j *job.Job) []jobGroup {
-	if !j.Kind.OfMessages() {
-		return []jobGroup{{"account", MaxJobs, func(o *job.Job) bool { return !o.Kind.OfMessages() }}}
+	alike := func(o *job.Job) bool {
+		return (o.Status == job.Counted) == (j.Status == job.Counted) && o.Kind.OfMessages() == j.Kind.OfMessages() &&
+			(!j.Kind.OfMessages() || o.Messages.ByCustomer == j.Messages.ByCustomer)
 	}
-	alike := func(o *job.Job) bool { return o.Kind.OfMessages() && o.Messages.ByCustomer == j.Messages.ByCustomer }
+	if !j.Kind.OfMessages() {
+		return []jobGroup{{"account", MaxJobs, alike}}
+	}
 	return []jobGroup{
 		{"application", MaxJobs, func(o *job.Job) bool { return alike(o) && o.Messages.App == j.Messages.App }},
 		{"account", maxResendJobs, alike},
@@ -245,7 +273,7 @@ func (ap *applier) replaceJob(b *writeBatch, _ *Entry, j job.Job) error {
 	if _, ok := ap.dir.Account(j.Account); !ok {
 		return nil // the account was deleted
 	}
-	if old, ok := ap.jobs.get(j.Account, j.ID); ok {
+	if old, ok := ap.jobs.get(j.Account, j.ID); ok && old.Status != job.Counted {
 		if old.Status != job.Running {
 			return nil // the job has already finished
 		}

@@ -8,6 +8,7 @@ import (
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/engine/internal/stored/protocol"
 	"github.com/harepost/harepost/engine/internal/stored/record"
 	"github.com/harepost/harepost/engine/internal/stored/wire"
 	"github.com/harepost/harepost/engine/job"
@@ -181,7 +182,7 @@ func (mw *messageWriter) describe(record []byte) (*history.Delivery, error) {
 		Account: account.ID(rec.Account), ID: rec.ID, Message: m.ID,
 		App: fanout.ID(m.App), Endpoint: fanout.ID(m.Endpoint),
 		EventType: m.EventType, Channels: m.Channels, Tags: m.Tags, Pooled: m.Pooled, Manual: m.Manual, Sealed: rec.Sealed,
-		Mirrored: mw.applier.mirrors() && !m.Manual,
+		Mirrored: mw.applier.mirrors() && !m.Manual, Uncounted: m.Test && mw.applier.stamp.Version >= protocol.Release0_12,
 	}
 	return &mw.delivery, nil
 }
@@ -228,13 +229,12 @@ func (mw *messageWriter) noteQueued(b *writeBatch, w *delivery.Row, due int64, a
 // cancelReasons are the errors that the history shows for a delivery that a command has canceled.
 var cancelReasons = map[command.Kind]string{
 	command.KindControl: fanout.CanceledOnRequest,
-	command.KindExpunge: "canceled: the payload was expunged",
-	command.KindErase:   "canceled: the payload was expunged",
+	command.KindExpunge: fanout.PayloadExpunged,
+	command.KindErase:   fanout.PayloadExpunged,
 }
 
-// noteCanceled reports that a delivery was canceled. Its reason becomes a failed attempt, so that
-// the lists show it. No command reads that text, so nodes of different releases may word it differently.
-func (mw *messageWriter) noteCanceled(b *writeBatch, w *delivery.Row, from origin) error {
+// noteCanceled reports that a delivery was canceled. Its reason becomes an attempt, so that the lists show it.
+func (mw *messageWriter) noteCanceled(b *writeBatch, w *delivery.Row, from origin, isUnsubscribed bool) error {
 	d, err := mw.describeRow(w, from)
 	if d == nil {
 		return err
@@ -243,21 +243,33 @@ func (mw *messageWriter) noteCanceled(b *writeBatch, w *delivery.Row, from origi
 	if !d.Mirrored || d.Arrived || reason == "" {
 		return mw.applier.history.End(b.Batch, d)
 	}
-	if b.kind == command.KindControl {
+	if isUnsubscribed {
+		reason = fanout.NotSubscribed
+	} else if b.kind == command.KindControl {
 		if deleted, err := mw.applier.Records().Get(d.Account, record.DeletedEndpoint.Key(d.App, d.Endpoint)); err != nil {
 			return err
 		} else if deleted != nil {
 			reason = fanout.NotSentToDeleted
 		}
 	}
-	return mw.noteEnded(b, d, reason, w.UpdatedAt)
+	at := w.UpdatedAt
+	if attempts, _ := w.DecodeAttempts(); len(attempts) > 0 && mw.knowsCanceled() { // malformed attempts have no time
+		at = max(at, attempts[len(attempts)-1].CreatedAt.UnixMilli()+1) // the last attempt in the history decides the status
+	}
+	return mw.noteEnded(b, d, reason, at)
 }
 
 // noteEnded adds the reason why a request has given up a delivery to the history. d is the last result of describe.
 func (mw *messageWriter) noteEnded(b *writeBatch, d *history.Delivery, reason string, at int64) error {
 	d.Irregular = true
 	ended := delivery.Attempt{Outcome: delivery.OutcomeRejected, Error: reason, CreatedAt: time.UnixMilli(at)}
+	ended.StartedAt, ended.Withheld = ended.CreatedAt, mw.knowsCanceled() && fanout.IsCancellation(reason)
 	return mw.applier.history.PutAttempt(b.Batch, d, mw.record.Target.URL, &ended, false)
+}
+
+// knowsCanceled reports whether the history may tell a canceled message from one that has failed.
+func (mw *messageWriter) knowsCanceled() bool {
+	return mw.applier.stamp.Version >= protocol.Release0_12
 }
 
 // noteAttempt reports an attempt that was added to a delivery's row.
@@ -276,6 +288,9 @@ func (mw *messageWriter) noteAttempt(b *writeBatch, c *command.Attempt, w *deliv
 	attempt := delivery.ReadAttempt(&r) // validated with the command
 	if from == fromCanceled && attempt.IsUnsent() {
 		return nil // the cancellation has left its own reason
+	}
+	if from == fromCanceled && !attempt.Succeeded() && mw.knowsCanceled() {
+		attempt.Warnings = append(attempt.Warnings, history.CanceledMeanwhile)
 	}
 	attempt.ResponseBody, attempt.NextAttemptAt = c.Response, time.UnixMilli(c.NextDue).UTC()
 	retrying := c.Status == delivery.Retrying && from != fromCanceled

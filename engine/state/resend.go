@@ -54,7 +54,7 @@ func (ap *applier) redeliver(b *writeBatch, c *command.Control, record []byte, b
 	} else if err != nil {
 		return err
 	}
-	was, pending, inLane, err := ap.takeForResend(b, c.Account, &rec, &w)
+	was, pending, inLane, err := ap.takeForResend(b, c, &rec, &w, effect)
 	if err != nil {
 		return fmt.Errorf("resend %s: %w", rec.ID, err)
 	}
@@ -140,14 +140,16 @@ func keepAttemptURLs(w *delivery.Row, nextURL string) error {
 // takeForResend removes the delivery of rec from wherever it is, and sets w to its row. w stays as
 // it is if there is none. If the delivery was pending, the result is its place in the queue. An
 // ordered delivery stays in its order, and may not have been in its lane.
-func (ap *applier) takeForResend(b *writeBatch, a account.ID, rec *delivery.Record, w *delivery.Row) (was Requeued, pending, inLane bool, err error) {
+func (ap *applier) takeForResend(b *writeBatch, c *command.Control, rec *delivery.Record, w *delivery.Row, effect *Effect) (was Requeued, pending, inLane bool, err error) {
+	a := c.Account
 	if y := ap.inMemoryOf(a, rec.ID); y != nil {
 		*w, _ = y.row()
 		return b.take(y), true, true, nil
 	}
 	f, err := findStored(ap.db, a, rec.ID)
+	isNew := errors.Is(err, ErrNotFound)
 	switch {
-	case errors.Is(err, ErrNotFound):
+	case isNew:
 	case err != nil:
 		return was, false, false, err
 	case !f.Status.Final():
@@ -155,6 +157,7 @@ func (ap *applier) takeForResend(b *writeBatch, a account.ID, rec *delivery.Reco
 		was, inLane, err = ap.takePending(b, a, &f)
 		return was, true, inLane, err
 	default:
+		effect.noteRevived(&f)
 		if f.Row.Count < MaxResends {
 			*w = f.Row
 		} else if f.Row.OrderNumber != 0 {
@@ -164,7 +167,9 @@ func (ap *applier) takeForResend(b *writeBatch, a account.ID, rec *delivery.Reco
 			return was, false, false, err
 		}
 	}
-	w.Arrived, err = ap.messages.hasArrived(rec)
+	if w.Arrived, err = ap.messages.hasArrived(rec); isNew && !w.Arrived {
+		effect.Recounts = append(effect.Recounts, Recount{Created, w.Record, c.At})
+	}
 	return was, false, false, err
 }
 

@@ -1,6 +1,9 @@
 package audit
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // A Filter selects entries. A zero field selects all.
 type Filter struct {
@@ -9,7 +12,7 @@ type Filter struct {
 	Action       string    // a name or a subject
 	Actor        string    // a type, id or name
 	Object       string    // a type, id or name, or the id of the object's application
-	ObjectApp    string    // the id of the application whose uid is Object; it selects like Object
+	ObjectApps   []string  // the ids of the applications whose uid or name is Object; they select like Object
 
 	// HideOperator removes the operator's address and tokens, which an account must not learn.
 	HideOperator bool
@@ -23,5 +26,5 @@ func (f *Filter) Select(e *Entry) bool {
 	a, o := f.Actor, f.Object
 	return (f.Action == "" || e.Action.Is(f.Action)) &&
 		(a == "" || a == string(e.Actor.Type) || a == e.Actor.ID || a == e.Actor.Name) &&
-		(o == "" || o == e.Object.Type || o == e.Object.ID || o == e.Object.Name || o == e.App || e.App != "" && e.App == f.ObjectApp)
+		(o == "" || o == e.Object.Type || o == e.Object.ID || o == e.Object.Name || o == e.App || slices.Contains(f.ObjectApps, e.App))
 }

@@ -1,4 +1,4 @@
-// Package bodytext reads the body of a received request as its headers describe it.
+// Package bodytext reads the body of a request as its headers describe it.
 //
 // Its functions are safe for concurrent use, and never change their arguments. They return a body that
 // they cannot decode as it is, because the request is stored and forwarded nevertheless.

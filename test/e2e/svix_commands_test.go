@@ -164,7 +164,7 @@ func TestSvixCommandsSendAndRecoverMessages(t *testing.T) {
 	u.soonPrints("out of order", "messages", "attempts", "shop", "first", "--endpoint", "erp")
 	u.prints("fail|"+receiver.URL, exitOK, "messages", "endpoints", "shop", "first")
 	u.prints("would send 1 message", exitOK, "endpoints", "recover", "shop", "erp", "--since", "1h", "--dry-run")
-	u.prints("first|Searched back to", exitOK, "messages", "list", "shop", "--contains", "<é")
+	u.prints("first|Searched back to", exitOK, "messages", "list", "shop", "--payload", "<é")
 	delivers(payload, "endpoints", "recover", "shop", "erp", "--since", "1h")
 	u.soonPrints("1 attempt succeeded, 1 failed", "endpoints", "stats", "shop", "erp")
 	u.omits("out of order", "endpoints", "attempts", "shop", "erp", "--status", "success")

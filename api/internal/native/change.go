@@ -2,6 +2,7 @@ package native
 
 import (
 	"context"
+	"encoding/json/jsontext"
 	"fmt"
 	"time"
 
@@ -63,6 +64,8 @@ func (h *Handlers) changeDeliveries(c *web.Call) error {
 	if err != nil {
 		return err
 	}
+	text, _ := jsontext.AppendFormat(nil, k.change, jsontext.ReorderRawObjects(true)) // it keeps a text that it cannot order
+	change.Text = string(text)
 	if status := k.filter.Status; status.Dead() && !change.Replay {
 		return problem.Invalid("status", problem.Quote([]byte(status.String())), k.statuses())
 	}
@@ -74,7 +77,9 @@ func (h *Handlers) changeDeliveries(c *web.Call) error {
 	}
 	k.filter.warnIfEmpty(warnings)
 	if c.AsksDryRun() {
-		h.beginDryRun(c, &k.filter)
+		if err := h.beginDryRun(c, &k.filter); err != nil {
+			return err
+		}
 		n, err := h.Engine.Jobs().CountChanges(h.Context, c.Account, k.filter.Filter, change)
 		if err != nil {
 			return err

@@ -89,16 +89,17 @@ func (h *Handlers) PurgeDeadLetters(c *web.Call) error {
 type dryRunJSON struct {
 	DryRun  bool  `json:"dry_run" schema:"const: true"` // Nothing was changed.
 	Matched int64 `json:"matched" schema:"minimum: 0"`  // The number of deliveries that currently match the filter
-	// Pass it to the real request, which then affects only the deliveries that were counted.
+	// Pass it to the real request, which then affects only the deliveries that were counted, and can be repeated.
 	AsOf string `json:"as_of,omitzero" schema:"format: date-time, examples: ['2026-06-10T14:22:10.001Z']"`
 }
 
 // beginDryRun fixes the time that a dry run counts by, unless the request has one.
-func (h *Handlers) beginDryRun(c *web.Call, f *filter) {
+func (h *Handlers) beginDryRun(c *web.Call, f *filter) (err error) {
 	c.Reads = true
 	if f.AsOf.IsZero() {
-		f.AsOf = h.Engine.Jobs().AsOf(c.Context, f.Since)
+		f.AsOf, err = h.Engine.Jobs().AsOf(c.Context, c.Account, f.Since)
 	}
+	return err
 }
 
 // showAsOf keeps the milliseconds, which the other times of a response lack.
@@ -117,7 +118,9 @@ func (h *Handlers) startJob(c *web.Call, k *bulkRequest) error {
 	warnings := &jsondec.Warnings{Limit: h.MaxWarnings}
 	k.filter.warnIfEmpty(warnings)
 	if c.AsksDryRun() {
-		h.beginDryRun(c, &k.filter)
+		if err := h.beginDryRun(c, &k.filter); err != nil {
+			return err
+		}
 		n, err := h.Engine.Jobs().CountMatching(h.Context, c.Account, k.kind, k.filter.Filter)
 		if err != nil {
 			return err

@@ -210,14 +210,14 @@ var (
 	responseStatusPattern = regexp.MustCompile(`^([1-9][0-9]{0,2}|[1-9]xx|none)$`) // a receiver can respond with 042
 )
 
-// parseDestinationName returns the canonical name of exactly one destination.
+// parseDestinationName returns the canonical name of a destination. A host with a port needs no scheme.
 func parseDestinationName(text string) (string, error) {
 	ref, err := parseDestination(text)
-	if err != nil || ref.Scheme == "" && ref.FlowKey == "" {
-		return "", problem.Invalid("destination", problem.Quote([]byte(text)), "a name such as https://example.com:443 or flow:KEY")
+	if err != nil || ref.Scheme == "" && ref.FlowKey == "" && ref.Port == 0 {
+		return "", problem.Invalid("destination", problem.Quote([]byte(text)), "a name such as https://example.com, example.com:443 or flow:KEY")
 	}
 	d := engine.Delivery{Scheme: ref.Scheme, Host: ref.Host, Port: ref.Port, FlowKey: ref.FlowKey}
-	return d.Destination(), nil
+	return strings.TrimPrefix(d.Destination(), "://"), nil
 }
 
 // filterFields has the name of each field of filterJSON, in order.

@@ -289,7 +289,7 @@ func (h *Handlers) destinationRoutes() []web.Route {
 		{Method: "GET", Path: "/v1/destinations", Access: Owner, Scope: web.Read, Handle: h.ListDestinations, Flags: AcrossAccounts, Doc: web.Doc{
 			ID: "listDestinations", Tag: "Destinations", Summary: "List destinations",
 			Description: "A destination is the account's traffic to one scheme, host and port, or with one flow key. It is listed while it has pending " +
-				"deliveries or settings, and for a while after its last attempt. The order is unspecified unless sort is set.",
+				"deliveries or settings, and while the statistics have its traffic, which is up to a week. The order is unspecified unless sort is set.",
 			Params: []string{"Limit", "DestinationCursor", "Host", "NamePrefix", "DestinationState", "DestinationSort", "DestinationURLs"},
 			Out:    web.Out(200, "DestinationPage", "A page of destinations"),
 		}},
@@ -345,7 +345,7 @@ func (h *Handlers) queueRoutes() []web.Route {
 			ID: "deleteQueue", Tag: "Queues", Summary: "Delete a queue",
 			Description: "With cancel, a job cancels the pending deliveries first, and continues if the call is interrupted. Finished deliveries are kept. " +
 				"A later send or replay creates the queue again, with the default settings.",
-			Params: []string{"QueueCancel"}, Out: web.Out(200, "QueueDeleted", "The queue was deleted."), Responses: []string{"QueueNotEmpty"},
+			Params: []string{"QueueCancel", "QueueAsOf"}, Out: web.Out(200, "QueueDeleted", "The queue was deleted."), Responses: []string{"QueueNotEmpty"},
 		}},
 		{Method: "POST", Path: "/v1/queues/{name}/pause", Access: Account, Scope: web.Full, Handle: h.pauseQueue(true), Doc: web.Doc{
 			ID: "pauseQueue", Tag: "Queues", Summary: "Pause a queue",

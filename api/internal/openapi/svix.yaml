@@ -129,7 +129,7 @@ components:
     PayloadText:
       name: payload
       in: query
-      description: Only messages whose payload has this text of at most 256 bytes, whatever its ASCII case and JSON escapes. A key without payload access gets 403.
+      description: Only messages whose payload has this text of at most 256 bytes, whatever its case and the escapes of JSON or a form. After the name of a JSON member, a number at the end of the text must be whole. A key without payload access gets 403.
       schema: {type: string, maxLength: 256}
       example: ord_123
     WithSkipped: {name: with_skipped, in: query, description: Whether the list also has the endpoints that were skipped, schema: {type: boolean, default: false}, example: true}
@@ -799,15 +799,15 @@ components:
     StatsTotals:
       x-go: statsview.countsJSON
       description: The traffic of all buckets together.
-      examples: [{accepted: 1200, delivered: 1185, failed: 12, failed_attempts: 70, p50_ms: 81.92, p99_ms: 458.752}]
+      examples: [{accepted: 1200, delivered: 1185, failed: 12, attempts: 1255, failed_attempts: 70, success_rate: 0.944, p50_ms: 81.92, p99_ms: 458.752}]
     StatsBucket:
       x-go: statsview.bucketJSON
       description: The traffic of one minute, one hour or six hours.
-      examples: [{start: '2026-06-10T14:00:00Z', pending: 15, accepted: 1200, delivered: 1185, failed: 12, failed_attempts: 70, p50_ms: 81.92, p99_ms: 458.752}]
+      examples: [{start: '2026-06-10T14:00:00Z', pending: 15, accepted: 1200, delivered: 1185, failed: 12, attempts: 1255, failed_attempts: 70, success_rate: 0.944, p50_ms: 81.92, p99_ms: 458.752}]
     Traffic:
       x-go: statsview.Traffic
       description: The traffic of a destination or an endpoint in the last hour, day or week.
-      examples: [{counted_since: '2026-06-10T12:20:00Z', totals: {accepted: 40, delivered: 39, failed: 1, failed_attempts: 5, p50_ms: 81.92, p99_ms: 458.752}, bucket_seconds: 21600, buckets: [{start: '2026-06-10T12:00:00Z', accepted: 40, delivered: 39, failed: 1, failed_attempts: 5, p50_ms: 81.92, p99_ms: 458.752}]}]
+      examples: [{counted_since: '2026-06-10T12:20:00Z', totals: {accepted: 40, delivered: 39, failed: 1, attempts: 44, failed_attempts: 5, success_rate: 0.886, p50_ms: 81.92, p99_ms: 458.752}, bucket_seconds: 21600, buckets: [{start: '2026-06-10T12:00:00Z', accepted: 40, delivered: 39, failed: 1, attempts: 44, failed_attempts: 5, success_rate: 0.886, p50_ms: 81.92, p99_ms: 458.752}]}]
     EventTypeContent:
       type: object
       description: An event type's schemas, feature flags and group
@@ -947,14 +947,14 @@ components:
       examples: [{results: [{id: msg_371bcYp4X4mq1XUsH5MbXDGinue}]}]
     DeliveryStatus:
       type: string
-      enum: [failed, pending, delivered, skipped, unmatched]
-      description: 'The first of failed, pending, delivered and skipped that holds at any endpoint. skipped: the endpoint was disabled when the message was accepted. unmatched: no endpoint subscribed to it.'
+      enum: [failed, pending, delivered, canceled, skipped, unmatched]
+      description: 'The first of failed, pending, delivered, canceled and skipped that holds at any endpoint. canceled: a person has canceled or expunged it, deleted its endpoint or dropped its subscription. skipped: the endpoint was disabled when the message was accepted, or its filter or script left the message out. unmatched: no endpoint subscribed to it.'
       examples: [delivered]
-    DeliveryCounts: {x-go: messages.countsJSON, description: A message's endpoints by its status there, examples: [{delivered: 1, pending: 0, failed: 0, skipped: 0}]}
+    DeliveryCounts: {x-go: messages.countsJSON, description: A message's endpoints by its status there, examples: [{delivered: 1, pending: 0, failed: 0, canceled: 0, skipped: 0}]}
     Delivery:
       x-go: messages.summaryJSON
       description: The status of a message over all of its endpoints
-      examples: [{status: delivered, counts: {delivered: 1, pending: 0, failed: 0, skipped: 0}, exact: true, nextAttemptAt: null, waitingFor: null}]
+      examples: [{status: delivered, counts: {delivered: 1, pending: 0, failed: 0, canceled: 0, skipped: 0}, exact: true, nextAttemptAt: null, waitingFor: null}]
     Scanned: {x-go: rest.scannedJSON, description: How far a page with status or payload has looked, examples: [{messages: 1000, until: '2026-01-31T12:00:00Z'}]}
     Message:
       x-go: messages.messageJSON

@@ -148,14 +148,14 @@ components:
     PayloadContains:
       name: payload
       in: query
-      description: Text anywhere in the body or payload, whatever its ASCII case, its JSON escapes and the white space between JSON's tokens. It needs payload access. A redacted or erased body never matches.
+      description: Text anywhere in the body or payload, whatever its case, charset and compression, the escapes of JSON or a form, and the white space between JSON's tokens. After the name of a JSON member, a number at the end of the text must be whole. It needs payload access. A redacted or erased body never matches.
       schema: {type: string, maxLength: 256}
       example: '"currency":"XXX"'
     DestinationName:
       name: destination
       in: query
-      description: 'Only deliveries of this destination: scheme://host:port, or flow: followed by the flow key. A default port may be omitted.'
-      schema: {type: string, pattern: $Destination}
+      description: 'Only deliveries of this destination: scheme://host:port, or flow: followed by the flow key. Either the scheme or a default port may be omitted.'
+      schema: {type: string, maxLength: 2400}
       example: https://your-app.com:443
     CredentialName: {x-after: credentials, name: name, in: path, required: true, description: The credential's name, schema: {type: string, pattern: $ShortName}, example: erp}
     CredentialCursor: {name: cursor, in: query, description: The next_cursor of the previous page, schema: {type: string, pattern: $ShortName}, example: erp}
@@ -263,6 +263,7 @@ components:
       example: all
     OfAccount: {name: account_id, in: query, description: 'With the admin token, the account to act for', schema: {type: string, pattern: $AccountID}, example: acc_04t9qm2x7c3e0}
     QueueName: {x-after: queues, name: name, in: path, required: true, description: The queue's name, schema: {type: string, maxLength: 128}, example: imports}
+    QueueAsOf: {name: as_of, in: query, description: 'The as_of of a dry run that cancels the queue''s deliveries. A queue with a pending delivery that it has not counted is kept, with 409.', schema: {type: string, format: date-time}, example: '2026-06-10T14:22:10.001Z'}
     QueueCancel: {name: cancel, in: query, description: 'Pause the queue, and cancel its pending deliveries first. Sends to it get 503 meanwhile.', schema: {type: boolean}, example: true}
     DestinationHost:
       x-after: destinations
@@ -804,7 +805,7 @@ components:
       x-go: native.statsJSON
       description: The traffic of the last hour, day or week.
       properties: {warnings: {$ref: Warnings}}
-      examples: [{scope: server, counted_since: '2026-06-01T08:00:00Z', pending: 3, totals: {accepted: 1200, delivered: 1185, failed: 12, failed_attempts: 70, p50_ms: 81.92, p99_ms: 458.752}, bucket_seconds: 3600, buckets: [{start: '2026-06-10T14:00:00Z', pending: 15, accepted: 1200, delivered: 1185, failed: 12, failed_attempts: 70, p50_ms: 81.92, p99_ms: 458.752}], disk: {data_bytes: 73400320, limit_bytes: null, free_bytes: 42949672960, total_bytes: 53687091200, full: false}, cluster: null}]
+      examples: [{scope: server, counted_since: '2026-06-01T08:00:00Z', pending: 3, totals: {accepted: 1200, delivered: 1185, failed: 12, attempts: 1255, failed_attempts: 70, success_rate: 0.944, p50_ms: 81.92, p99_ms: 458.752}, bucket_seconds: 3600, buckets: [{start: '2026-06-10T14:00:00Z', pending: 15, accepted: 1200, delivered: 1185, failed: 12, attempts: 1255, failed_attempts: 70, success_rate: 0.944, p50_ms: 81.92, p99_ms: 458.752}], disk: {data_bytes: 73400320, limit_bytes: null, free_bytes: 42949672960, total_bytes: 53687091200, full: false}, cluster: null}]
     Customer:
       x-go: native.customerJSON
       description: The application and the endpoint to which this belongs. Absent for a send, and once the endpoint is deleted.
@@ -844,15 +845,15 @@ components:
     StatsTotals:
       x-go: statsview.countsJSON
       description: The traffic of all buckets together.
-      examples: [{accepted: 1200, delivered: 1185, failed: 12, failed_attempts: 70, p50_ms: 81.92, p99_ms: 458.752}]
+      examples: [{accepted: 1200, delivered: 1185, failed: 12, attempts: 1255, failed_attempts: 70, success_rate: 0.944, p50_ms: 81.92, p99_ms: 458.752}]
     StatsBucket:
       x-go: statsview.bucketJSON
       description: The traffic of one minute, one hour or six hours.
-      examples: [{start: '2026-06-10T14:00:00Z', pending: 15, accepted: 1200, delivered: 1185, failed: 12, failed_attempts: 70, p50_ms: 81.92, p99_ms: 458.752}]
+      examples: [{start: '2026-06-10T14:00:00Z', pending: 15, accepted: 1200, delivered: 1185, failed: 12, attempts: 1255, failed_attempts: 70, success_rate: 0.944, p50_ms: 81.92, p99_ms: 458.752}]
     Traffic:
       x-go: statsview.Traffic
       description: The traffic of a destination or an endpoint in the last hour, day or week.
-      examples: [{counted_since: '2026-06-10T12:20:00Z', totals: {accepted: 40, delivered: 39, failed: 1, failed_attempts: 5, p50_ms: 81.92, p99_ms: 458.752}, bucket_seconds: 21600, buckets: [{start: '2026-06-10T12:00:00Z', accepted: 40, delivered: 39, failed: 1, failed_attempts: 5, p50_ms: 81.92, p99_ms: 458.752}]}]
+      examples: [{counted_since: '2026-06-10T12:20:00Z', totals: {accepted: 40, delivered: 39, failed: 1, attempts: 44, failed_attempts: 5, success_rate: 0.886, p50_ms: 81.92, p99_ms: 458.752}, bucket_seconds: 21600, buckets: [{start: '2026-06-10T12:00:00Z', accepted: 40, delivered: 39, failed: 1, attempts: 44, failed_attempts: 5, success_rate: 0.886, p50_ms: 81.92, p99_ms: 458.752}]}]
     Disk:
       x-go: native.diskJSON
       description: The storage of a node.
@@ -1358,8 +1359,8 @@ components:
           type: string
           minLength: 1
           maxLength: 256
-          description: Text anywhere in the body or payload, whatever its ASCII case, its JSON escapes and the white space between JSON's tokens. It needs payload access. A redacted or erased body never matches. In a job, a key without that access sees three asterisks.
-        destination: {type: string, pattern: $Destination, description: 'Only deliveries of this destination: scheme://host:port, or flow: followed by the flow key. A default port may be omitted.'}
+          description: Text anywhere in the body or payload, whatever its case, charset and compression, the escapes of JSON or a form, and the white space between JSON's tokens. After the name of a JSON member, a number at the end of the text must be whole. It needs payload access. A redacted or erased body never matches. In a job, a key without that access sees three asterisks.
+        destination: {type: string, minLength: 1, maxLength: 2400, description: 'Only deliveries of this destination: scheme://host:port, or flow: followed by the flow key. Either the scheme or a default port may be omitted.'}
         cause: {type: string, pattern: '^[a-z_]{1,64}$', description: 'Error code of the last attempt, such as timeout or http_status'}
         response_status: {type: string, pattern: '^([1-9][0-9]{0,2}|[1-9]xx|none)$', description: 'Response to the last attempt: a status such as 503, a class such as 5xx, or none if the attempt got no response'}
         label: {type: string, minLength: 1, description: Only deliveries with this label}

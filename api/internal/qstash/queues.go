@@ -1,6 +1,8 @@
 package qstash
 
 import (
+	"time"
+
 	"errors"
 	"fmt"
 
@@ -61,7 +63,7 @@ func (a *API) pauseQueue(paused bool) func(*web.Call) error {
 // deleteQueue handles DELETE /v2/queues/{name}. It cancels the queue's pending messages. QStash's
 // API has no 404 here, so a missing queue counts as deleted.
 func (a *API) deleteQueue(c *web.Call) error {
-	canceled, err := a.Engine.Queues().Delete(c.Context, c.Account, c.PathValue("name"), true)
+	canceled, err := a.Engine.Queues().Delete(c.Context, c.Account, c.PathValue("name"), true, time.Time{})
 	if err != nil && !errors.Is(err, engine.ErrNotFound) {
 		return err
 	}

@@ -56,21 +56,28 @@ type bucketJSON struct {
 	countsJSON
 }
 
+// Every screen and command shows these figures, and computes none of its own. Each counts what has happened in the
+// period, and none counts test events.
 type countsJSON struct {
-	// Deliveries created, excluding duplicates and replays
+	// Deliveries that were created, also by a catch-up, or that a change has moved to the destination. Duplicates and replays are not counted.
 	Accepted int64 `json:"accepted" schema:"minimum: 0, maximum: 9007199254740991"`
-	// Deliveries that succeeded, each counted once
+	// Deliveries that have succeeded for the first time
 	Delivered int64 `json:"delivered" schema:"minimum: 0, maximum: 9007199254740991"`
-	// Deliveries that became dead letters, each counted once
+	// Deliveries that have become dead letters, and have not been replayed since. Canceled deliveries are not counted.
 	Failed int64 `json:"failed" schema:"minimum: 0, maximum: 9007199254740991"`
-	// Attempts that failed, including those that were retried
+	// All attempts, also those of retries and replays
+	Attempts int64 `json:"attempts" schema:"minimum: 0, maximum: 9007199254740991"`
+	// The attempts that have failed
 	FailedAttempts int64 `json:"failed_attempts" schema:"minimum: 0, maximum: 9007199254740991"`
+	// The share of the attempts that have succeeded; null without attempts
+	SuccessRate *float64 `json:"success_rate" schema:"minimum: 0, maximum: 1"`
 	// Estimated median duration of attempts; null without attempts
-	P50 *float64 `json:"p50_ms" schema:"minimum: 0, maximum: 70000"`
+	P50 *float64 `json:"p50_ms" schema:"minimum: 0, maximum: 10800000"`
 	// Estimated 99th percentile of the duration of attempts; null without attempts
-	P99 *float64 `json:"p99_ms" schema:"minimum: 0, maximum: 70000"`
+	P99 *float64 `json:"p99_ms" schema:"minimum: 0, maximum: 10800000"`
 }
 
 func showCounts(c *engine.StatsCounts) countsJSON {
-	return countsJSON{c.Accepted, c.Delivered, c.Failed, c.FailedAttempts, jsonenc.MillisOrNull(c.P50), jsonenc.MillisOrNull(c.P99)}
+	rate := jsonenc.If(c.Attempts > 0, float64(c.Attempts-c.FailedAttempts)/float64(max(c.Attempts, 1)))
+	return countsJSON{c.Accepted, c.Delivered, c.Failed, c.Attempts, c.FailedAttempts, rate, jsonenc.MillisOrNull(c.P50), jsonenc.MillisOrNull(c.P99)}
 }

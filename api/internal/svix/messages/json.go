@@ -108,9 +108,10 @@ type countsJSON struct {
 	Delivered int `json:"delivered" schema:"$ref: Count"` // It has arrived.
 	Pending   int `json:"pending" schema:"$ref: Count"`   // It waits for an attempt.
 	Failed    int `json:"failed" schema:"$ref: Count"`    // It has not arrived, and no attempt is planned.
+	Canceled  int `json:"canceled" schema:"$ref: Count"`  // A person has ended its delivery before it arrived.
 	Skipped   int `json:"skipped" schema:"$ref: Count"`   // It was never queued.
 }
 
 func showSummary(s *fanout.Summary) summaryJSON {
-	return summaryJSON{s.Outcome(), countsJSON{s.Delivered, s.Pending, s.Failed, s.Skipped}, s.Exact, rest.Time(s.Next), jsonenc.OrNull(s.WaitingFor)}
+	return summaryJSON{s.Outcome(), countsJSON{s.Delivered, s.Pending, s.Failed, s.Canceled, s.Skipped}, s.Exact, rest.Time(s.Next), jsonenc.OrNull(s.WaitingFor)}
 }

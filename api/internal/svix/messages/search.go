@@ -23,7 +23,7 @@ func readSearch(c *rest.Call) (fanout.Search, error) {
 		return s, errNoPayloads
 	}
 	if s.Outcome != "" && !slices.Contains(fanout.Outcomes[:], s.Outcome) {
-		c.MalformedQuery("status", "must be failed, pending, delivered, skipped or unmatched")
+		c.MalformedQuery("status", "must be failed, pending, delivered, canceled, skipped or unmatched")
 	}
 	if len(s.Text) > fanout.MaxSearchBytes {
 		c.InvalidQuery("payload", fmt.Sprintf("must have at most %d bytes, not %d", fanout.MaxSearchBytes, len(s.Text)))

@@ -1,6 +1,7 @@
 package rest
 
 import (
+	"bytes"
 	"errors"
 	"strings"
 
@@ -30,12 +31,13 @@ func ReadApp(in *fields.Object, partial bool) *AppChange {
 	} else {
 		name.Required()
 	}
-	if string(name.Raw) == `""` {
+	text := ReadText(name)
+	if bytes.HasPrefix(name.Raw, []byte(`"`)) && strings.TrimSpace(text) == "" {
 		name.Fail("must not be empty")
 	}
 	shownApp.Accept(in)
 	return &AppChange{
-		Name: ReadText(name), UID: ReadUID(in.Field("uid"), fanout.AppPrefix), rate: ReadRate(in),
+		Name: text, UID: ReadUID(in.Field("uid"), fanout.AppPrefix), rate: ReadRate(in),
 		metadata: ReadMetadata(in.Field("metadata")), in: in, partial: partial,
 	}
 }

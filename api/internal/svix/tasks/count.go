@@ -47,12 +47,14 @@ type countJSON struct {
 }
 
 // count responds with the size of one part of a selection.
-func count(c *rest.Call, sel fanout.Selection, from delivery.ID) error {
+func count(c *rest.Call, sel fanout.Selection, from delivery.ID) (err error) {
 	c.Reads, c.ResponseStored = true, true
 	if sel.AsOf.IsZero() {
-		sel.AsOf = c.Engine.Jobs().AsOf(c.Context, sel.Since)
+		if sel.AsOf, err = c.Engine.Jobs().AsOf(c.Context, c.Account, sel.Since); err != nil {
+			return err
+		}
 	}
-	n, err := c.Engine.Jobs().Tasks().Count(c.Account, sel, from)
+	n, err := c.Engine.Jobs().Tasks().Count(c.Context, c.Account, sel, from)
 	if err != nil {
 		return err
 	}

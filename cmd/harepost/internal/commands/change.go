@@ -13,6 +13,7 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/flagvalue"
 	"github.com/harepost/harepost/cmd/harepost/internal/remote"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+	"github.com/harepost/harepost/cmd/harepost/internal/view"
 )
 
 type deliveriesRunCmd struct {
@@ -103,6 +104,10 @@ func (c *deliveriesChangeCmd) Run(sh *terminal.Shell, api *remote.Session) error
 	now := time.Now()
 	change.Delay, change.NotBefore = c.Delay, c.NotBefore.Ahead(now)
 	change.ExpiresAt, change.NeverExpires, change.Replay = c.ExpiresAt.Ahead(now), c.NeverExpires, c.Replay
+	if postpones := change.NotBefore.After(now) || c.Delay != nil && *c.Delay > 0; postpones && c.Rate > 0 {
+		view.Warn(sh, "--rate does not apply to a time in the future: the change must reach each delivery before its old time")
+		c.Rate = 0
+	}
 	one := func(ctx context.Context, id string) (client.Delivery, error) { return api.Change(ctx, id, change) }
 	return c.apply(sh, api, one, changeAll(api, "change", "changed", change))
 }

@@ -25,7 +25,7 @@ type filterFlags struct {
 	EventType      flagvalue.Selector `name:"event-type" placeholder:"TYPE" help:"Only deliveries of messages with this event type."`
 	Target         flagvalue.Selector `name:"target" placeholder:"PREFIX" help:"Only target URLs with this prefix."`
 	TargetContains flagvalue.Selector `name:"target-contains" placeholder:"TEXT" help:"Only target URLs that contain this text."`
-	Payload        flagvalue.Selector `name:"payload" placeholder:"TEXT" help:"Only deliveries whose body contains this text, in any ASCII case. Needs payload access."`
+	Payload        flagvalue.Selector `name:"payload" placeholder:"TEXT" help:"Only deliveries whose body contains this text, whatever its case. With a JSON member, a number at its end must be whole. Needs payload access."`
 	Host           flagvalue.Selector `name:"host" placeholder:"HOST" help:"Only this host."`
 	Destination    flagvalue.Selector `name:"destination" names:"destination" placeholder:"NAME" help:"Only this destination: https://host:port or flow:KEY."`
 	Cause          flagvalue.Selector `name:"cause" placeholder:"CODE" help:"Only deliveries whose last attempt failed with this error code, such as timeout."`

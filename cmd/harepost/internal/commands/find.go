@@ -126,7 +126,7 @@ func printLimits(w io.Writer, found *client.SearchResult, urlFlag string) {
 	}
 }
 
-const searchPayloads = "to search an application's payloads, run: harepost messages list APP --contains TEXT"
+const searchPayloads = "to search payloads, run `harepost deliveries list --payload TEXT` or `harepost messages list APP --payload TEXT`"
 
 // hitTable has a first column for the server of each hit, if those are given.
 func hitTable(hits []client.SearchHit, withAccount bool, servers ...string) *terminal.Table {

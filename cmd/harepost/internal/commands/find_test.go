@@ -34,7 +34,7 @@ func TestFindListsMatchesAndFailsWithoutOne(t *testing.T) {
 		{"--api-key=k nothing", exit.NotFound, "", "too much to search"},
 		{"--api-key=k k", exit.OK, "delivery hr_1 - label", "Not searched:\n  the older ones\nTo search older deliveries, repeat this with --cursor hr_0"},
 		{"--api-key=k k --cursor hr_0", exit.NotFound, "", "Searched:\n  ids\n  labels\nNot searched:\n  hashes\n"},
-		{"--api-key=k --json nothing", exit.NotFound, `"data": []`, "--contains"},
+		{"--api-key=k --json nothing", exit.NotFound, `"data": []`, "--payload"},
 		{"--admin-token=t --app=acme eu", exit.Usage, "", "--account-id"},
 	} {
 		status, stdout, stderr := runHere(t, append([]string{"find", "--url", strings.TrimPrefix(env[0], "HAREPOST_URL=")}, strings.Fields(c.args)...)...)

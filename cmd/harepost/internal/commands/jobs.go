@@ -5,7 +5,10 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/harepost/harepost/client"
@@ -127,6 +130,9 @@ func printJob(sh *terminal.Shell, j client.Job) {
 			fmt.Fprintf(sh.Out, "%s %s\n", p.Dim("reason"), terminal.Printable(*r.Error))
 		}
 	}
+	if filter := filterText(j); filter != "" {
+		fmt.Fprintf(sh.Out, "%s %s\n", p.Dim("filter"), filter)
+	}
 	fmt.Fprintf(sh.Out, "%s %s, %s %s, %s %s, %s %s\n", p.Dim("matched"), matchedText(j.Matched), p.Dim("done"), terminal.CountText(j.Done),
 		p.Dim("skipped"), terminal.CountText(j.Skipped), p.Dim("remaining"), matchedText(j.Remaining))
 	if a := j.Attempts; a != nil {
@@ -135,8 +141,31 @@ func printJob(sh *terminal.Shell, j client.Job) {
 			label = "first " + terminal.CountText(counted) + " attempts:"
 		}
 		fmt.Fprintf(sh.Out, "%s %d delivered, %d failed, %d not ended yet\n", p.Dim(label), a.Delivered, a.Failed, a.Waiting)
+	} else if j.Done > 0 && asksForAttempts(j) {
+		fmt.Fprintf(sh.Out, "%s their results are no longer known, as after a restart; the list of deliveries has them\n", p.Dim("attempts:"))
 	}
 	fmt.Fprintf(sh.Out, "%s %s, %s %s\n", p.Dim("started"), terminal.MomentText(&j.CreatedAt, now), p.Dim("updated"), terminal.MomentText(&j.UpdatedAt, now))
+}
+
+// filterText lists the fields of a job's filter.
+func filterText(j client.Job) string {
+	var fields map[string]string
+	_ = json.Unmarshal(j.Filter, &fields) // a job of messages has none
+	var parts []string
+	for _, name := range slices.Sorted(maps.Keys(fields)) {
+		parts = append(parts, fmt.Sprintf("%s=%q", terminal.Printable(name), fields[name]))
+	}
+	return strings.Join(parts, " ")
+}
+
+// asksForAttempts reports whether a job makes attempts, besides those that were planned.
+func asksForAttempts(j client.Job) bool {
+	var change struct {
+		Replay      bool
+		KeepRetries bool `json:"keep_retries"`
+	}
+	_ = json.Unmarshal(j.Change, &change) // only a change has one
+	return j.Kind == "replay" || j.Resend != nil || change.Replay || change.KeepRetries
 }
 
 // confirmFlags holds the confirmation flags of destructive bulk commands.

@@ -32,7 +32,7 @@ var reasons = map[string]string{
 	"disabled":    "the endpoint was disabled at acceptance",
 	"filter":      "the message did not pass the endpoint's filter",
 	"order":       "the endpoint is ordered, and an earlier message is not finished",
-	"canceled":    "the endpoint's script canceled the request",
+	"canceled":    "by a person, a change of the endpoint or its script; the last attempt says which",
 }
 
 // reasonText returns a word of the API with its explanation.
@@ -46,7 +46,7 @@ func reasonText(word string) string {
 // summaryText explains the status of a message over all of its endpoints.
 func summaryText(d *client.MessageDelivery) string {
 	var parts []string
-	for _, status := range [...]string{"failed", "pending", "delivered", "skipped"} {
+	for _, status := range [...]string{"failed", "pending", "delivered", "canceled", "skipped"} {
 		if n := d.Counts[status]; n > 0 {
 			parts = append(parts, fmt.Sprintf("%d %s", n, status))
 		}
@@ -77,11 +77,13 @@ func (e *progress) name() string {
 	return cmp.Or(e.UID, e.ID)
 }
 
-// status returns the word under which the message's status counts the endpoint.
+// status returns the word for the message's status at the endpoint.
 func (e *progress) status() string {
 	switch {
-	case e.Skipped != "", e.StatusText == "canceled":
+	case e.Skipped != "":
 		return "skipped"
+	case e.StatusText == "canceled":
+		return e.StatusText
 	case !e.NextAttempt.IsZero():
 		return "pending"
 	case e.StatusText == "success":

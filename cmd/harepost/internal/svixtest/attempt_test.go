@@ -235,7 +235,7 @@ func TestResendIgnoresFiltersAndEndsRetries(t *testing.T) {
 	org.Settle()
 	r.Got(msg, msg)
 	must.Equal(t, "body", r.Await(2).SignedBy(ep.Secret()).Body, svixuser.Payload)
-	msg.AwaitAttempts(2).Items()[0].Has(`{"status":0,"triggerType":1}`)
+	msg.AwaitAttempts(3).Items()[0].Has(`{"status":0,"triggerType":1}`) // the second is its cancellation
 	msg.Read("/endpoint").Only().Has(`{"nextAttempt":null}`)
 }
 

@@ -139,8 +139,8 @@ func TestDisabledEndpointGetsNoRetryOrResend(t *testing.T) {
 
 func TestRetryIsDroppedWhenFiltersChange(t *testing.T) {
 	ep := checkRetryDropped(t, func(_, ep, _ svixuser.Resource) { ep.Patch("", `{"channels":["eu"]}`).Is(200) })
-	ep.AwaitAttempts(2).Items()[0].Has(`{"status":2,"responseStatusCode":0,"response":"canceled: not sent, because the endpoint no longer subscribes to the message"}`)
-	ep.Read("/msg").Only().Has(`{"status":2,"nextAttempt":null}`)
+	ep.AwaitAttempts(2).Items()[0].Has(`{"status":4,"responseStatusCode":0,"response":"canceled: not sent, because the endpoint no longer subscribes to the message"}`)
+	ep.Read("/msg").Only().Has(`{"status":4,"nextAttempt":null}`)
 }
 
 func TestRetryUsesCurrentURLAndSecret(t *testing.T) {

@@ -109,7 +109,7 @@ func TestDeletingAnEndpointEndsItsWaitingMessages(t *testing.T) {
 		first.AwaitAttempts(3).Mentions("the endpoint was deleted")
 		kept.Delete("").Is(204)
 		org.Settle()
-		first.Read("?with_status=true").Field("delivery").Has(`{"status":"failed"}`)
+		first.Read("?with_status=true").Field("delivery").Has(`{"status":"canceled"}`)
 	}
 }
 

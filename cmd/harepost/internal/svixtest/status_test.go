@@ -47,7 +47,7 @@ func TestMessageHasTheWorstStatusOfItsEndpoints(t *testing.T) {
 	wantStatus(app, delivered, "delivered", `{"delivered":2,"pending":0,"failed":0,"skipped":0}`).Has(`{"nextAttemptAt":null,"waitingFor":null}`)
 	waiting := wantStatus(app, pending, "pending", `{"delivered":1,"pending":1,"failed":0}`)
 	waiting.Has(`{"nextAttemptAt":%q,"waitingFor":"due"}`, first.Read("/msg").Items()[1].Text("nextAttempt"))
-	wantStatus(app, mixed, "failed", `{"delivered":0,"pending":1,"failed":1}`)
+	wantStatus(app, mixed, "pending", `{"delivered":0,"pending":1,"failed":0,"canceled":1}`)
 
 	r.Respond(200)
 	pending.Resend(first)
@@ -55,7 +55,7 @@ func TestMessageHasTheWorstStatusOfItsEndpoints(t *testing.T) {
 	wantStatus(app, pending, "delivered", `{"delivered":2,"pending":0}`)
 	first.Delete("").Is(204)
 	second.Delete("").Is(204)
-	app.Read("/msg?status=failed").Lists(mixed.ID)
+	app.Read("/msg?status=canceled").Lists(mixed.ID)
 }
 
 func TestWaitingMessageSaysWhyFromItsAcceptance(t *testing.T) {

@@ -18,8 +18,8 @@ func WeekLines(s *client.Stats, now time.Time) (lines []string) {
 	t := &s.Totals
 	lines = append(lines, fmt.Sprintf("%s accepted, %s delivered, %s failed, %s", terminal.CountText(t.Accepted),
 		terminal.CountText(t.Delivered), terminal.CountText(t.Failed), terminal.Plural(t.FailedAttempts, "failed attempt", "failed attempts")))
-	if attempts := t.Delivered + t.FailedAttempts; attempts > 0 {
-		percent := math.Floor(1000*float64(t.Delivered)/float64(attempts)) / 10 // rounded down, so that 100 % means all
+	if t.SuccessRate != nil {
+		percent := math.Floor(*t.SuccessRate*1000) / 10 // rounded down, so that 100 % means all
 		lines = append(lines, fmt.Sprintf("%g %% of the attempts succeeded; latency p50 %s, p99 %s", percent, MillisText(t.P50MS), MillisText(t.P99MS)))
 	}
 	return lines

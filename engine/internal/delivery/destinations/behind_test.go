@@ -65,7 +65,7 @@ func newWorld(t testing.TB, tr traffic) *world {
 	w.sched = scheduler.New(w.options)
 	w.sched.SetLimits(firstLane, tr.limits, w.now())
 	w.sched.SetURLLimits(firstLane.Account, 1, tr.urlLimits, w.now())
-	w.service = New(w.core, coretest.Inspect(w.core, w.sched), 10)
+	w.service = New(w.core, coretest.Inspect(w.core, w.sched), noStats(w.core), 10)
 	w.service.cpuWait = func() time.Duration { return w.cpuWait }
 	return w
 }

@@ -28,7 +28,7 @@ func newFullAccount(t testing.TB, busy, idle int) *fullAccount {
 	c := coretest.New(t)
 	f := &fullAccount{account: coretest.NewAccount(t, c)}
 	inspect := coretest.Inspect(c, scheduler.New(scheduler.Options{}))
-	f.Service = New(c, func() *schedbridge.Inspector { f.inspections++; return inspect() }, busy+idle)
+	f.Service = New(c, func() *schedbridge.Inspector { f.inspections++; return inspect() }, noStats(c), busy+idle)
 	for i := range busy + idle {
 		set, _ := f.flowSetting(f.account, fmt.Sprint("old", i))
 		set.Quota = lane.Quota{Limit: 10, Period: time.Hour}

@@ -118,7 +118,7 @@ func (r *Reporter) reportFailing(s *condition.Survey, explained map[state.Lane]b
 	s.Examined(len(lanes))
 	for i := range lanes {
 		f := &lanes[i]
-		v, isListed := r.inspect().Lane(f.Lane)
+		v, isActive := r.inspect().Lane(f.Lane)
 		pending := r.pending(f.Lane, &v)
 		if r.isStopped(f.Lane) || v.Waits && v.Reason.IsOutage() {
 			continue
@@ -143,7 +143,7 @@ func (r *Reporter) reportFailing(s *condition.Survey, explained map[state.Lane]b
 			Kind: condition.DestinationFailing, Subject: subject, Count: pending, Code: streak.Code, Receiver: subject.ID,
 			Cause: text + " is failing: " + cause + waiting(pending), Command: condition.Command(verb, subject.ID),
 		}
-		if !isListed { // as after a restart, when only its dead letters are left
+		if !isActive { // as after a restart, when only its dead letters are left
 			c.Command = condition.Command("deliveries list --destination", subject.ID)
 		}
 		if streak.First <= s.Now.UnixMilli() { // otherwise the clock was ahead
@@ -155,13 +155,18 @@ func (r *Reporter) reportFailing(s *condition.Survey, explained map[state.Lane]b
 	}
 }
 
+// isCurrent reports whether a streak still says something about its lane.
+func isCurrent(s *stats.Streak, hasPending bool, now time.Time) bool {
+	return now.Sub(time.UnixMilli(s.Last)).Abs() < idleFailure || hasPending && s.RetryAt != 0
+}
+
 // lastingStreak returns the longest streak that makes a lane count as failing, or nil. whole is the verdict
 // on all of its URLs together. One of several must have failed for passingFailure by itself. The failures of a
 // stuck delivery alone say nothing about the receiver.
 func (r *Reporter) lastingStreak(f *stats.FailingLane, hasPending, isPaced bool, now time.Time, stuck []delivery.ID) (longest *stats.Streak, whole Verdict) {
 	age := func(unixMilli int64) time.Duration { return now.Sub(time.UnixMilli(unixMilli)) }
-	isCurrent := func(s *stats.Streak) bool {
-		return (age(s.Last).Abs() < idleFailure || hasPending && s.RetryAt != 0) && !slices.Contains(stuck, s.Delivery)
+	counts := func(s *stats.Streak) bool {
+		return isCurrent(s, hasPending, now) && !slices.Contains(stuck, s.Delivery)
 	}
 	isActive := false
 	for i := range f.URLs {
@@ -176,11 +181,11 @@ func (r *Reporter) lastingStreak(f *stats.FailingLane, hasPending, isPaced bool,
 		lasts := s.Isolated && s.Last-s.First >= passingFailure.Milliseconds() && !isExcused
 		isRecent := age(max(s.Last, s.RetryAt)) < idleFailure
 		isLongest := longest == nil || s.First < longest.First
-		if lasts && isCurrent(&s.Streak) && isRecent && isLongest {
+		if lasts && counts(&s.Streak) && isRecent && isLongest {
 			longest = &s.Streak
 		}
 	}
-	if s := &f.Whole; isActive && s.First != 0 && isCurrent(s) {
+	if s := &f.Whole; isActive && s.First != 0 && counts(s) {
 		whole = r.Judge(f.Lane, Failures{
 			First: time.UnixMilli(s.Began()), Last: time.UnixMilli(s.Last), LastSuccess: time.UnixMilli(f.LastSuccess),
 			HTTPStatus: s.HTTPStatus, AreFinal: s.RetryAt == 0,

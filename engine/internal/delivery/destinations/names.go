@@ -21,17 +21,18 @@ func (s *Service) Names(a account.ID) iter.Seq[lane.Name] {
 	}
 }
 
-// lanesAfter yields the later lanes of l's account that have recent traffic or settings, ascending.
+// lanesAfter yields the later lanes of l's account that have deliveries, statistics or settings, ascending.
 func (s *Service) lanesAfter(l state.Lane) iter.Seq[state.Lane] {
 	return func(yield func(state.Lane) bool) {
 		for {
-			ids := append(s.inspect().LanesAfter(l), s.core.State().Directory().SettingsAfter(l, schedbridge.LanesPerLock)...)
+			ids := slices.Concat(s.inspect().LanesAfter(l), s.stats.DestinationsAfter(l, schedbridge.LanesPerLock),
+				s.core.State().Directory().SettingsAfter(l, schedbridge.LanesPerLock))
 			if len(ids) == 0 {
 				return
 			}
 			slices.Sort(ids)
 			ids = slices.Compact(ids)
-			// Beyond LanesPerLock, either source may have IDs that it has not returned yet.
+			// Beyond LanesPerLock, each source may have IDs that it has not returned yet.
 			for _, l.Destination = range ids[:min(len(ids), schedbridge.LanesPerLock)] {
 				if !yield(l) {
 					return

@@ -9,6 +9,7 @@ import (
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/delivery/schedbridge"
+	"github.com/harepost/harepost/engine/internal/views/stats"
 	"github.com/harepost/harepost/engine/lane"
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/internal/cputime"
@@ -19,6 +20,7 @@ import (
 type Service struct {
 	core        *core.Core
 	inspect     func() *schedbridge.Inspector
+	stats       *stats.Collector
 	maxSettings int
 
 	settings settingLocks
@@ -41,10 +43,10 @@ type Service struct {
 
 // New returns a Service. inspect returns the current term's scheduler, and maxSettings bounds the
 // settings of each account.
-func New(c *core.Core, inspect func() *schedbridge.Inspector, maxSettings int) *Service {
+func New(c *core.Core, inspect func() *schedbridge.Inspector, counts *stats.Collector, maxSettings int) *Service {
 	var waits cputime.Waits
 	return &Service{
-		core: c, inspect: inspect, maxSettings: maxSettings,
+		core: c, inspect: inspect, stats: counts, maxSettings: maxSettings,
 		cpuWait: func() time.Duration { return waits.Quantile(0.9) }, behindLog: newBehindLog(),
 	}
 }
@@ -84,6 +86,14 @@ func (s *Service) NoteAccepted(batch []state.Entry) {
 
 // NameOf returns a lane's name, or the zero name if it is unknown.
 func (s *Service) NameOf(l state.Lane) lane.Name {
+	if name := s.nameIfUsed(l); name != (lane.Name{}) {
+		return name
+	}
+	return s.stats.NameOf(l)
+}
+
+// nameIfUsed is NameOf for a lane that has deliveries, settings or recent traffic.
+func (s *Service) nameIfUsed(l state.Lane) lane.Name {
 	if b, ok := s.core.State().Backlog(l); ok {
 		return b.Name
 	}

@@ -6,12 +6,13 @@ import (
 
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/coretest"
+	"github.com/harepost/harepost/engine/internal/views/stats"
 	"github.com/harepost/harepost/scheduler"
 )
 
 func TestPausedDestinationIsListedAndCountsAgainstLimit(t *testing.T) {
 	c := coretest.New(t)
-	s := New(c, coretest.Inspect(c, scheduler.New(scheduler.Options{})), 1)
+	s := New(c, coretest.Inspect(c, scheduler.New(scheduler.Options{})), noStats(c), 1)
 	a := coretest.NewAccount(t, c)
 	coretest.Accept(t, c, a, "x")
 	pause := DestinationChange{Paused: new(true)}
@@ -30,3 +31,5 @@ func TestPausedDestinationIsListedAndCountsAgainstLimit(t *testing.T) {
 		t.Errorf("pause above the limit: %v", err)
 	}
 }
+
+func noStats(c *core.Core) *stats.Collector { return stats.New(c, nil, "", 0) }

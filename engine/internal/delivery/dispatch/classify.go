@@ -18,7 +18,7 @@ func (w *attempter) classify(made *delivery.Attempt) {
 	o, rec, res := w.opts, &w.record, &w.result
 	target := w.concealHost()
 	made.Outcome, made.HTTPStatus, made.Error = outcomes[res.Outcome], res.Status, res.Error()
-	made.StartedAt, made.CreatedAt, made.Latency = res.Started, o.Core.Now(), res.Latency
+	made.StartedAt, made.CreatedAt, made.Latency = res.Started, w.beginWrite(o.Core.Now()), res.Latency
 	made.Timing, made.Confidential = delivery.Timing(res.Timing), w.script.confidential
 	made.ResponseBody, made.BodyTruncated, made.ResponseHeaders = res.Body, res.BodyTruncated, res.Headers
 	if !rec.OfMessage() && o.Core.State().Protocol() >= protocol.Release0_12 {

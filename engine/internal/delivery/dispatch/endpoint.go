@@ -39,7 +39,7 @@ func (w *attempter) resolveMessage(now time.Time) error {
 	case !w.isResend() && !ep.Subscribes(part.EventType, part.Channels):
 		w.route.ending = unsubscribed
 	}
-	undecided := w.awaitsFilter() // a miss takes precedence over those endings, which are failures
+	undecided := w.awaitsFilter() // a miss takes precedence over those endings
 	if w.route.ending != nil && !undecided {
 		return nil
 	}

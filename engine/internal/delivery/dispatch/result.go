@@ -2,6 +2,7 @@ package dispatch
 
 import (
 	"sync"
+	"time"
 	"unicode/utf8"
 
 	"github.com/harepost/harepost/engine/account"
@@ -33,7 +34,7 @@ type attemptResult struct {
 	ofCustomer   bool // the delivery is a message to a customer's endpoint
 	isFailedTest bool // no alert may count it
 
-	withheld bool // the endpoint's script or filter has canceled the request; this is not a failure
+	withheld bool // the message was canceled without a request; this is not a failure
 	filtered bool // the endpoint's filter has canceled the request; implies withheld
 
 	webhooks [][]byte       // the commands that create operational webhooks about the attempt
@@ -42,6 +43,20 @@ type attemptResult struct {
 	reported  bool // cmd contains callbacks, so the state may retain it and it must not be reused
 	truncated bool // a request or response body in the callbacks was truncated
 	large     bool // the result holds a slot of the semaphore Dispatcher.largeReports
+}
+
+// beginWrite returns the time for the record of an attempt that ends now; see core.Core.Barrier.
+func (w *attempter) beginWrite(now time.Time) time.Time {
+	w.writes = w.opts.Core.BeginWrite()
+	return w.opts.Core.Stamp(now)
+}
+
+// endWrite reports that the attempt's records are in the log, if it has any.
+func (w *attempter) endWrite() {
+	if w.writes != nil {
+		w.writes.Done()
+		w.writes = nil
+	}
 }
 
 // encode returns the result of an attempt, with the command that records the attempt. status is the
@@ -198,7 +213,6 @@ func (a *attemptResult) Applied(entry *state.Entry) {
 
 // Finish returns a to the pool. It ignores the error: the next leader repeats an attempt that was not recorded.
 func (a *attemptResult) Finish(error) {
-	a.by.recordsEnded.Add(1)
 	cmd := a.cmd[:0]
 	if cap(cmd) > maxPooledCommandBytes || a.reported {
 		cmd = nil

@@ -1,7 +1,6 @@
 package dispatch
 
 import (
-	"context"
 	"errors"
 	"time"
 
@@ -52,6 +51,7 @@ func (d *Dispatcher) work(w *worker) {
 				d.record(result)
 				result = next
 			}
+			w.endWrite()
 		case actionReadPage:
 			page, err := d.readPage(w.page)
 			if err != nil {
@@ -175,7 +175,6 @@ func (d *Dispatcher) finishPage(w *worker, page scheduler.Page, err error) actio
 // lost in a crash, or the log has failed or is closed, the attempt is repeated later.
 func (d *Dispatcher) record(done *attemptResult) {
 	done.by = d
-	d.recordsQueued.Add(1)
 	if done.large {
 		defer func() { <-d.largeReports }()
 	}
@@ -186,13 +185,6 @@ func (d *Dispatcher) record(done *attemptResult) {
 	}
 	if err != nil && c.Err() == nil {
 		c.Fail(err)
-	}
-}
-
-// AwaitRecords waits until the records that were queued before the call are applied or lost, or ctx is done.
-func (d *Dispatcher) AwaitRecords(ctx context.Context) {
-	for queued := d.recordsQueued.Load(); d.recordsEnded.Load() < queued && ctx.Err() == nil && d.opts.Core.Err() == nil; {
-		time.Sleep(time.Millisecond) // the wait is rare, and a signal would cost every record
 	}
 }
 

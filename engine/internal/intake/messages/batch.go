@@ -95,7 +95,7 @@ func (b *batch) run(ctx context.Context) (err error) {
 		return err
 	}
 	defer b.passage.Leave()
-	defer s.creations.begin().Done()
+	defer s.core.BeginWrite().Done()
 	if err := b.check(); err != nil {
 		return err
 	}

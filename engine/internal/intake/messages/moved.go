@@ -2,8 +2,8 @@ package messages
 
 import (
 	"cmp"
+	"context"
 	"fmt"
-	"sync"
 
 	"github.com/harepost/harepost/engine/fanout"
 )
@@ -18,35 +18,4 @@ func checkMoved(app *fanout.App) error {
 
 // AwaitCreations returns when the messages that are being created are durable or refused. Once
 // App.MovedTo is stored and this has returned, the application gets no further message.
-func (s *Service) AwaitCreations() { s.creations.await() }
-
-// creations tracks the calls that have read an application, and may yet commit a message for it.
-type creations struct {
-	mu      sync.Mutex
-	current *sync.WaitGroup // the calls since the last await
-}
-
-// begin registers a call, which must call Done on the result.
-func (c *creations) begin() *sync.WaitGroup {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.current == nil {
-		c.current = new(sync.WaitGroup)
-	}
-	c.current.Add(1)
-	return c.current
-}
-
-// await waits for the calls that have begun, without delaying later ones.
-func (c *creations) await() {
-	next := new(sync.WaitGroup)
-	next.Add(1) // so the next await also waits for this one's calls
-	defer next.Done()
-	c.mu.Lock()
-	earlier := c.current
-	c.current = next
-	c.mu.Unlock()
-	if earlier != nil {
-		earlier.Wait()
-	}
-}
+func (s *Service) AwaitCreations(ctx context.Context) error { return s.core.AwaitWrites(ctx) }

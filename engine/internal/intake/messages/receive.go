@@ -26,7 +26,7 @@ func (s *Service) Receive(ctx context.Context, a account.ID, app fanout.ID, m *f
 }
 
 func (s *Service) receive(ctx context.Context, a account.ID, app fanout.ID, m *fanout.Message) (id fanout.ID, isDuplicate bool, err error) {
-	defer s.creations.begin().Done()
+	defer s.core.BeginWrite().Done()
 	term, err := s.admit(a)
 	if err != nil {
 		return id, false, err

@@ -32,6 +32,9 @@ type Options struct {
 	// EndpointDeleted, if not nil, is called when an endpoint may have been deleted. It must not block.
 	EndpointDeleted func(a account.ID, app, endpoint fanout.ID)
 
+	// SubscriptionChanged, if not nil, is called when an endpoint has got other event types or channels.
+	SubscriptionChanged func(ctx context.Context, a account.ID, app, endpoint fanout.ID)
+
 	// EndpointMoved, if not nil, is called when an endpoint has got another URL.
 	EndpointMoved func(a account.ID, endpoint fanout.ID)
 }

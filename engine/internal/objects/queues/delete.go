@@ -3,6 +3,7 @@ package queues
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/command"
@@ -16,7 +17,8 @@ import (
 // A queue with pending deliveries gets queue.ErrNotEmpty, unless cancel is set. A job then pauses it,
 // cancels them and deletes it, and Delete waits for their number. The job continues if the call is
 // interrupted. Sends to the queue, replays into it and changes of it get ErrOverloaded meanwhile.
-func (s *Service) Delete(ctx context.Context, a account.ID, name string, cancel bool) (canceled int64, err error) {
+// Unless asOf is zero, it cancels only what a dry run with that time has counted, and otherwise keeps the queue.
+func (s *Service) Delete(ctx context.Context, a account.ID, name string, cancel bool, asOf time.Time) (canceled int64, err error) {
 	term := s.core.Term()
 	q, err := s.Get(a, name)
 	if err != nil {
@@ -33,7 +35,7 @@ func (s *Service) Delete(ctx context.Context, a account.ID, name string, cancel 
 	if !cancel {
 		return 0, fmt.Errorf("%w: the lag of %q is %d", queue.ErrNotEmpty, name, q.Lag)
 	}
-	return s.deleteByJob(ctx, a, &q)
+	return s.deleteByJob(ctx, a, &q, asOf)
 }
 
 // DeleteIfEmpty deletes a queue unless it has pending deliveries. canceled is for the audit trail.

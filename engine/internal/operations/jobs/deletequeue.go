@@ -20,13 +20,22 @@ import (
 // DeleteQueue starts the job that cancels a queue's deliveries and deletes it, unless that runs
 // already, and waits for its end. It returns the number of canceled deliveries. After any error but
 // queue.ErrNotEmpty, a job that has started continues.
-func (s *Service) DeleteQueue(ctx context.Context, a account.ID, q *queue.Queue) (canceled int64, err error) {
-	term := s.core.Term()
+//
+// Unless asOf is zero, it refuses a queue with a pending delivery that a dry run with that time has not counted.
+func (s *Service) DeleteQueue(ctx context.Context, a account.ID, q *queue.Queue, asOf time.Time) (canceled int64, err error) {
+	term, counted := s.core.Term(), delivery.Filter{Pending: true, Queue: q.Name, AsOf: asOf}
+	for from, isLast := uint64(0), asOf.IsZero(); !isLast; {
+		var ids []delivery.ID
+		if ids, from, err = s.nextInQueue(a, &counted, from); err != nil {
+			return 0, err
+		}
+		isLast = len(ids) < command.MaxControlled
+	}
 	if actor, given := audit.ActorOf(ctx); given {
 		s.deleters.Store(queueKey{a, q.Name}, actor)
 		defer s.deleters.Delete(queueKey{a, q.Name})
 	}
-	id, err := s.startDeletion(ctx, term, a, q)
+	id, err := s.startDeletion(ctx, term, a, counted, q.Lag)
 	if err != nil {
 		return 0, err
 	}
@@ -54,16 +63,16 @@ type queueKey struct {
 }
 
 // startDeletion returns the job that deletes a queue. The number of queues bounds such jobs.
-func (s *Service) startDeletion(ctx context.Context, term uint64, a account.ID, q *queue.Queue) (job.ID, error) {
+func (s *Service) startDeletion(ctx context.Context, term uint64, a account.ID, f delivery.Filter, lag int64) (job.ID, error) {
 	defer s.locks.lockAccount(a)()
-	if id := s.core.State().QueueDeletion(a, q.Name); id != 0 {
+	if id := s.core.State().QueueDeletion(a, f.Queue); id != 0 {
 		return id, nil
 	}
-	j, err := s.newJob(a, job.Cancel, delivery.Filter{Pending: true, Queue: q.Name}, 0)
+	j, err := s.newJob(a, job.Cancel, f, nil, 0)
 	if err != nil {
 		return 0, err
 	}
-	j.Filter.Until, j.Matched = time.Time{}, q.Lag // see Job.DeletesQueue
+	j.Filter.Until, j.Matched, j.Request = time.Time{}, lag, 0 // see Job.DeletesQueue
 	j, err = s.create(ctx, term, j)
 	return j.ID, err
 }
@@ -93,11 +102,13 @@ func (s *Service) stepDeletion(ctx context.Context, term uint64, w *work) (last 
 	case !q.Paused:
 		return false, s.opts.Queues.Pause(ctx, a, name)
 	default:
-		err := s.core.Read(func(st *state.State) (err error) {
-			c.IDs, from, err = st.Queues().Pending(a, name, from, command.MaxControlled)
-			return err
-		})
-		if err != nil {
+		c.IDs, from, err = s.nextInQueue(a, &w.job.Filter, from)
+		if errors.Is(err, queue.ErrNotEmpty) { // a send has joined it just before the job began
+			stopped := w.job
+			stopped.Status, stopped.UpdatedAt = job.Canceled, s.core.Timestamp()
+			err = s.core.Propose(ctx, term, command.AppendPutJob(nil, &stopped))
+			return err == nil, err
+		} else if err != nil {
 			return false, err
 		}
 	}
@@ -113,6 +124,26 @@ func (s *Service) stepDeletion(ctx context.Context, term uint64, w *work) (last 
 		return false, fmt.Errorf("engine: the pending deliveries of the queue %q cannot be found: run harepost check", name)
 	}
 	return c.Last, nil
+}
+
+// nextInQueue returns the pending deliveries of a filter's queue from a turn on, and the turn after them.
+// The error is queue.ErrNotEmpty if the filter's AsOf leaves one of them out.
+func (s *Service) nextInQueue(a account.ID, f *delivery.Filter, from uint64) (ids []delivery.ID, next uint64, err error) {
+	err = s.core.Read(func(st *state.State) (err error) {
+		ids, next, err = st.Queues().Pending(a, f.Queue, from, command.MaxControlled)
+		return err
+	})
+	if err != nil || f.AsOf.IsZero() {
+		return ids, next, err
+	}
+	_, err = s.selectDeliveries(a, ids, func(st *state.State, found *state.Stored) error {
+		d, err := st.View(found)
+		if err == nil && !d.Status.Final() && !f.Match(&d) {
+			return fmt.Errorf("%w: %s has joined %q since it was counted", queue.ErrNotEmpty, d.ID, f.Queue)
+		}
+		return err
+	})
+	return ids, next, err
 }
 
 // checkQueues returns queues.ErrDeleting if one of the deliveries belongs to a queue that is being

@@ -9,7 +9,8 @@
 //   - Jobs, which are stored in the state, so they resume after a restart or a change of leader.
 //   - The erasure of a deleted application's data, which resumes from a record that the deletion
 //     writes.
-//   - The cancellation of a deleted endpoint's messages, which resumes from the endpoint's record.
+//   - The cancellation of a deleted endpoint's messages, which resumes from the endpoint's record, or
+//     of those that an endpoint no longer subscribes to.
 //   - Requests whose caller waits for the ids of the changed deliveries. Such an operation ends when
 //     its caller stops waiting.
 //

@@ -27,15 +27,10 @@ import (
 	"github.com/harepost/harepost/internal/audit"
 )
 
-// futureSince is how far ahead a filter's Since must be to select future dates. It is more than the
-// skew of a client's clock.
-const futureSince = time.Minute
-
 // Options configure a Service. All fields are required.
 type Options struct {
 	JobsPerAccount int                                                       // bound on running jobs
 	Busy           func(delivery.ID) bool                                    // reports whether an attempt is in flight or not yet recorded
-	AwaitRecords   func(context.Context)                                     // see dispatch.Dispatcher.AwaitRecords
 	NextID         func(now time.Time) delivery.ID                           // see messages.Intake
 	CheckTarget    func(context.Context, account.ID, *delivery.Target) error // as for a send
 	Catalog        *catalog.Service
@@ -88,21 +83,9 @@ func (s *Service) countPage(a account.ID, f *delivery.Filter, c *amend.Change, n
 	}
 	page, err := s.page(walk{}, a, f, after, countChangeChunk)
 	for i := 0; i < len(page.Deliveries) && err == nil; i++ {
-		err = s.countChange(&page.Deliveries[i], c, &n)
+		err = s.countChange(&page.Deliveries[i], c, f.AsOf, &n)
 	}
 	return n, page.Next, err
-}
-
-// count counts all pages, for a dry run. It can be interrupted between them.
-func (s *Service) count(ctx context.Context, a account.ID, f delivery.Filter, c *amend.Change) (n ChangeCount, err error) {
-	for after := (delivery.ID{}); ; {
-		if n, after, err = s.countPage(a, &f, c, n, after); err != nil || after.IsZero() {
-			return n, err
-		}
-		if err := errors.Join(ctx.Err(), s.core.Err()); err != nil {
-			return n, err
-		}
-	}
 }
 
 // narrow restricts a filter to the deliveries that a kind of job can change.
@@ -111,30 +94,9 @@ func narrow(k job.Kind, f delivery.Filter) delivery.Filter {
 	return f
 }
 
-// recordLag covers the rest of a millisecond, and the moment between an attempt's end and its record.
-const recordLag = 2 * time.Millisecond
-
-// AsOf returns the time for a dry run to count by, so that a job with the same time affects nothing else.
-// It returns once the state shows what has happened before that time. The time is zero for a period that
-// begins in the future; see newJob.
-func (s *Service) AsOf(ctx context.Context, since time.Time) time.Time {
-	now := s.core.Timestamp()
-	if since.After(now.Add(futureSince)) {
-		return time.Time{}
-	}
-	time.Sleep(recordLag)
-	s.opts.AwaitRecords(ctx)
-	return now.Add(time.Millisecond)
-}
-
-// CountMatching returns the number of deliveries that a job would process.
-func (s *Service) CountMatching(ctx context.Context, a account.ID, k job.Kind, f delivery.Filter) (int64, error) {
-	n, err := s.count(ctx, a, narrow(k, f), nil)
-	return n.Matched, err
-}
-
 // Start starts a bulk operation on the matching deliveries accepted so far. Replays and purges
 // apply to dead letters, and cancellations to pending deliveries. A job resumes after a restart.
+// With the AsOf of a dry run, a repeated call returns the same job.
 //
 // If the account already runs Options.JobsPerAccount jobs, StartJob waits about five seconds for one
 // to finish, and then returns ErrTooMany. Like a send, a replay is refused if the account is
@@ -148,20 +110,20 @@ func (s *Service) Start(ctx context.Context, a account.ID, k job.Kind, f deliver
 			return job.Job{}, err
 		}
 	}
-	j, err := s.newJob(a, k, narrow(k, f), ratePerSecond)
+	j, err := s.newJob(a, k, narrow(k, f), nil, ratePerSecond)
 	if err != nil {
 		return job.Job{}, err
 	}
 	return s.start(ctx, j)
 }
 
-// newJob returns a job for the matching deliveries accepted so far.
-func (s *Service) newJob(a account.ID, k job.Kind, f delivery.Filter, ratePerSecond int) (job.Job, error) {
+// newJob returns a job for the matching deliveries accepted so far. c is nil except for a change.
+func (s *Service) newJob(a account.ID, k job.Kind, f delivery.Filter, c *amend.Change, ratePerSecond int) (job.Job, error) {
 	id, err := job.NewID()
 	if err != nil {
 		return job.Job{}, err
 	}
-	now := s.core.Timestamp()
+	now, request := s.core.Timestamp(), requestOf(k, &f, c)
 	// Ids have millisecond precision, so include the current millisecond. A period that begins later
 	// is meant for the deliveries that a wrong clock has dated.
 	if until := now.Add(time.Millisecond); !f.Since.After(now.Add(futureSince)) && (f.Until.IsZero() || f.Until.After(until)) {
@@ -171,7 +133,7 @@ func (s *Service) newJob(a account.ID, k job.Kind, f delivery.Filter, ratePerSec
 		f.Until = f.AsOf
 	}
 	return job.Job{
-		ID: id, Account: a, Kind: k, Filter: f, RatePerSecond: ratePerSecond,
+		ID: id, Account: a, Kind: k, Filter: f, RatePerSecond: ratePerSecond, Request: request,
 		Status: job.Running, Matched: -1, CreatedAt: now, UpdatedAt: now,
 	}, nil
 }
@@ -195,6 +157,9 @@ func (s *Service) tryStart(ctx context.Context, j job.Job) (job.Job, error) {
 	term := s.core.Term()
 	if err := s.core.RequireProtocol(filters.Need(&j.Filter)); err != nil {
 		return job.Job{}, err
+	}
+	if earlier, isRepeat, err := s.recall(&j); isRepeat {
+		return earlier, err
 	}
 	running := len(s.core.State().JobsWhere(j.Account, func(o *job.Job) bool { return !o.Kind.OfMessages() && !o.DeletesQueue() && o.Status == job.Running }))
 	if running >= s.opts.JobsPerAccount {

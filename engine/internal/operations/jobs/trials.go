@@ -59,7 +59,8 @@ func (ts *trials) reserve(j *job.Job, n int) (*trial, int) {
 	defer ts.mu.Unlock()
 	t := ts.find(j.ID)
 	if t == nil {
-		if n == 0 || j.Done > 0 && j.Kind != job.Change { // a change visits the pending deliveries before it replays
+		// A change may have nothing to replay in its first step, because it visits the pending deliveries before.
+		if j.Done > 0 || n == 0 && j.Kind != job.Change {
 			return nil, 0
 		}
 		t = &trial{job: j.ID, open: make(map[delivery.ID]followed)}

@@ -281,6 +281,7 @@ func (s *Service) RunNow(ctx context.Context, a account.ID, id string) (made del
 		if st.request.Send, _, err = s.readSend(st.key, true); err != nil {
 			return err
 		}
+		defer s.core.BeginWrite().Done()
 		s.intake.Prepare(s.core.Context(), term, a, []*RunRequest{st.request})
 		if st.request.Err != nil {
 			return st.request.Err

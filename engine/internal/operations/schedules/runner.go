@@ -54,6 +54,7 @@ func (s *Service) step(ctx context.Context) (wait time.Duration, ok bool) {
 	case s.core.Space.Ready() != nil:
 		return refusalWait, true
 	}
+	defer s.core.BeginWrite().Done()
 	b := batch{service: s, term: term, now: now}
 	b.gather()
 	b.commit()

@@ -51,6 +51,9 @@ type Change struct {
 	// A change that would make a delivery grow beyond one of these is refused. 0 means no limit.
 	MaxURLChars, MaxHeaders, MaxHeaderBytes int
 
+	// Text is the change as it was asked for, by which a job recognizes its repeat. It is not stored.
+	Text string
+
 	sealedValues []byte // see Seal
 }
 

@@ -8,6 +8,7 @@ import (
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/objects/vault"
+	"github.com/harepost/harepost/engine/seal"
 	"github.com/harepost/harepost/engine/state"
 )
 
@@ -36,17 +37,28 @@ func (p *payloadFilter) matches(d *delivery.Delivery, found *state.Stored) (_ bo
 	if d.HidesBody() || !found.Row.HasBody {
 		return false, 0, nil
 	}
-	body := found.Row.Body
+	body, headers := found.Row.Body, d.Headers
+	var cipher seal.Delivery
 	if d.Sealed {
-		cipher, err := p.vault.Sealer(account.ID(d.Account), d.ID)
-		if err != nil {
+		if cipher, err = p.vault.Sealer(account.ID(d.Account), d.ID); err != nil {
 			return false, 0, err
 		}
 		if body, err = p.vault.OpenBody(cipher, body); err != nil {
 			return false, 0, err
 		}
 	}
-	return p.text.IsIn(body), len(body), nil
+	if p.text.isPlain(body) {
+		return p.text.IsIn(body), len(body), nil
+	}
+	if d.Sealed {
+		var rec delivery.Record
+		if err := errors.Join(found.Row.DecodeRecord(&rec), rec.OpenHeaders(cipher)); err != nil {
+			return false, 0, err
+		}
+		headers = rec.Headers
+	}
+	isMatch, searchedBytes := p.text.isInSend(body, headers)
+	return isMatch, searchedBytes, nil
 }
 
 func (p *payloadFilter) matchesMessage(d *delivery.Delivery, found *state.Stored) (_ bool, searchedBytes int, err error) {
@@ -58,17 +70,19 @@ func (p *payloadFilter) matchesMessage(d *delivery.Delivery, found *state.Stored
 	if err == nil {
 		content, err = p.vault.OpenPayload(account.ID(d.Account), d.Message.ID, stored, isSealed)
 	}
+	if p.message, p.wasFinished, p.hadText = d.Message.ID, found.Status.Final(), false; err == nil {
+		p.hadText, searchedBytes, err = p.text.IsInMessage(&content, d.Message.ContentType)
+	}
 	if err != nil && !errors.Is(err, fanout.ErrPayloadGone) {
 		return false, 0, err
 	}
-	p.message, p.wasFinished, p.hadText = d.Message.ID, found.Status.Final(), err == nil && p.text.IsIn(content.Payload)
 	if !p.hadText {
-		return false, len(content.Payload), nil
+		return false, searchedBytes, nil
 	}
 	isDeleted, isKnown := p.isDeleted[d.Message.App]
 	if !isKnown {
 		isDeleted, err = ofDeletedApp(p.state, found)
 	}
 	p.isDeleted[d.Message.App], p.hadText = isDeleted, !isDeleted
-	return p.hadText, len(content.Payload), err
+	return p.hadText, searchedBytes, err
 }

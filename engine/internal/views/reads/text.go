@@ -4,24 +4,34 @@ import (
 	"bytes"
 	"encoding/binary"
 	"encoding/hex"
+	"regexp"
 	"slices"
 	"strings"
+	"unicode"
 	"unicode/utf16"
 	"unicode/utf8"
 )
 
-// A TextFinder finds one text in payloads, whatever its ASCII case, JSON escapes and white space between JSON's tokens.
+// A TextFinder finds one text in payloads, whatever its case, JSON escapes and white space between JSON's tokens.
+// If the text names a member and ends in a number, that must be the whole number.
 type TextFinder struct {
 	text   []byte   // in lower case
 	tokens [][]byte // see appendTokens; the text may begin inside a string or outside
 	words  [][]byte // the parts between white space and punctuation; checking them is faster than comparing tokens
 
-	written, unescaped, marked []byte // buffers
+	endsInNumber bool
+	isASCII      bool // so only the ASCII letters of a payload need lower case
+
+	written, unescaped, marked, resolved []byte // buffers
 }
+
+// memberWithNumber matches a text that ends in an unquoted number, after the name of a member.
+var memberWithNumber = regexp.MustCompile(`"\s*:[^"]*\d$`)
 
 // NewTextFinder returns a TextFinder for one goroutine.
 func NewTextFinder(text string) TextFinder {
-	f := TextFinder{text: toLower([]byte(text))}
+	f := TextFinder{endsInNumber: memberWithNumber.MatchString(text), isASCII: asciiBytes([]byte(text)) == len(text)}
+	f.text = f.appendLower(nil, []byte(text))
 	f.words = bytes.FieldsFunc(f.text, func(r rune) bool { return strings.ContainsRune(jsonSpace+jsonPunctuation+`"`, r) })
 	for _, inString := range [...]bool{false, true} {
 		if tokens := appendTokens(nil, f.text, inString); !bytes.Equal(tokens, f.text) {
@@ -34,31 +44,82 @@ func NewTextFinder(text string) TextFinder {
 // IsIn reports whether a payload has the text. The payload need not be JSON.
 func (f *TextFinder) IsIn(payload []byte) bool {
 	f.load(payload)
-	if f.has(f.text) {
+	if f.hasWhole(f.text) {
 		return true
 	}
-	start := bytes.TrimLeft(payload, jsonSpace)
-	isJSON := len(start) > 0 && (start[0] == '{' || start[0] == '[')
-	lacks := func(word []byte) bool { return !f.has(word) }
-	if !isJSON || len(f.tokens) == 0 || slices.ContainsFunc(f.words, lacks) {
+	lacks := func(word []byte) bool { return !bytes.Contains(f.written, word) && !bytes.Contains(f.unescaped, word) }
+	if !looksLikeJSON(payload) || len(f.tokens) == 0 || slices.ContainsFunc(f.words, lacks) {
 		return false
 	}
 	f.marked = appendTokens(f.marked[:0], payload, false)
 	f.load(f.marked)
-	return slices.ContainsFunc(f.tokens, f.has)
+	return slices.ContainsFunc(f.tokens, f.hasWhole)
 }
 
-// load prepares a payload for has.
+func looksLikeJSON(payload []byte) bool {
+	start := bytes.TrimLeft(payload, jsonSpace)
+	return len(start) > 0 && (start[0] == '{' || start[0] == '[')
+}
+
+// load prepares a payload for hasWhole.
 func (f *TextFinder) load(payload []byte) {
-	f.written, f.unescaped = toLower(append(f.written[:0], payload...)), f.unescaped[:0]
+	f.written, f.unescaped = f.appendLower(f.written[:0], payload), f.unescaped[:0]
 	if bytes.IndexByte(payload, '\\') >= 0 {
-		f.unescaped = toLower(appendUnescaped(f.unescaped, payload))
+		f.resolved = appendUnescaped(f.resolved[:0], payload)
+		f.unescaped = f.appendLower(f.unescaped, f.resolved)
 	}
 }
 
-// has reports whether the loaded payload has a text, as it is written or with its escapes resolved.
-func (f *TextFinder) has(text []byte) bool {
-	return bytes.Contains(f.written, text) || bytes.Contains(f.unescaped, text)
+// hasWhole reports whether the loaded payload has a form of the text, as it is written or with its escapes resolved.
+func (f *TextFinder) hasWhole(text []byte) bool {
+	for _, rest := range [...][]byte{f.written, f.unescaped} {
+		for i := bytes.Index(rest, text); i >= 0; i = bytes.Index(rest, text) {
+			if !f.endsInNumber || !continuesNumber(rest[i+len(text):]) {
+				return true
+			}
+			rest = rest[i+1:]
+		}
+	}
+	return false
+}
+
+// continuesNumber reports whether a text in lower case begins with a digit, a fraction or an exponent.
+func continuesNumber(text []byte) bool {
+	for _, start := range [...]string{"", ".", "e", "e+", "e-"} {
+		if rest, ok := bytes.CutPrefix(text, []byte(start)); ok && len(rest) > 0 && rest[0]-'0' <= 9 {
+			return true
+		}
+	}
+	return false
+}
+
+// appendLower appends a text in lower case. A letter with two such forms, as the Greek sigma has, gets one of them.
+func (f *TextFinder) appendLower(dst, text []byte) []byte {
+	start := len(dst)
+	for !f.isASCII {
+		n := asciiBytes(text)
+		if n == len(text) {
+			break
+		}
+		r, size := utf8.DecodeRune(text[n:])
+		dst, text = utf8.AppendRune(append(dst, text[:n]...), unicode.ToLower(unicode.ToUpper(r))), text[n+size:]
+	}
+	dst = append(dst, text...)
+	toLower(dst[start:])
+	return dst
+}
+
+const eachByte, highBits = 0x0101010101010101, 0x8080808080808080
+
+// asciiBytes returns the length of the ASCII with which a text begins.
+func asciiBytes(text []byte) (n int) {
+	for len(text)-n >= 8 && binary.LittleEndian.Uint64(text[n:])&highBits == 0 {
+		n += 8
+	}
+	for n < len(text) && text[n] < utf8.RuneSelf {
+		n++
+	}
+	return n
 }
 
 const jsonSpace, jsonPunctuation = " \t\r\n", "{}[]:,"
@@ -87,12 +148,11 @@ func appendTokens(dst, text []byte, inString bool) []byte {
 }
 
 // toLower changes the ASCII letters of b in place.
-func toLower(b []byte) []byte {
-	const each, high = 0x0101010101010101, 0x8080808080808080
+func toLower(b []byte) {
 	rest := b
 	for ; len(rest) >= 8; rest = rest[8:] { // the sums carry into the high bit of each byte from A on, and after Z
 		word := binary.LittleEndian.Uint64(rest)
-		isUpper := ((word&^high + (0x80-'A')*each) ^ (word&^high + (0x7f-'Z')*each)) &^ word & high
+		isUpper := ((word&^highBits + (0x80-'A')*eachByte) ^ (word&^highBits + (0x7f-'Z')*eachByte)) &^ word & highBits
 		binary.LittleEndian.PutUint64(rest, word|isUpper>>2)
 	}
 	for i, c := range rest {
@@ -100,7 +160,6 @@ func toLower(b []byte) []byte {
 			rest[i] = c + 'a' - 'A'
 		}
 	}
-	return b
 }
 
 // appendUnescaped appends text with the escapes of JSON resolved. It keeps any other backslash.

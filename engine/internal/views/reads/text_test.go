@@ -7,7 +7,7 @@ import (
 	"unicode/utf8"
 )
 
-func TestTextFinderIgnoresASCIICaseAndEscapes(t *testing.T) {
+func TestTextFinderIgnoresCaseAndEscapesButNotTheEndOfANumber(t *testing.T) {
 	for _, c := range []struct {
 		payload, text string
 		want          bool
@@ -16,7 +16,21 @@ func TestTextFinderIgnoresASCIICaseAndEscapes(t *testing.T) {
 		{`{"id":"ord_123"}`, `"ID":"Ord_1`, true},
 		{`{"id":"ord_123"}`, "ord_124", false},
 		{`"a@b"`, "a`b", false}, // they differ by the bit of the case
-		{`"Ü"`, "ü", false},
+		{`"Ü"`, "ü", true},
+		{`{"name":"J\u00fcrgen"}`, "JÜRGEN", true},
+		{`"ΟΔΟΣ"`, "οδος", true},
+		{`"Jurgen"`, "Jürgen", false},
+		{`{"customer_id":42}`, `"customer_id": 42`, true},
+		{`{"customer_id":421}`, `"customer_id": 42`, false},
+		{`{"customer_id": 4207}`, `"customer_id": 42`, false},
+		{`{"customer_id":42.5}`, `customer_id":42`, false},
+		{`{"customer_id":42E3}`, `"customer_id":42`, false},
+		{`[{"customer_id":421},{"customer_id":42}]`, `"customer_id":42`, true},
+		{`{"inner":"{\"id\":421}"}`, `"id":42`, false},
+		{`{"ids":[7,421]}`, `"ids": [7, 42`, false},
+		{`{"id":"421"}`, `"id":"42`, true},
+		{`{"at":"12:305"}`, `"at":"12:30`, true},
+		{`{"id":421}`, "42", true},
 		{`"M\u00FCller \u0026 \u0043o"`, "müller & co", true},
 		{`"M\u00fcller"`, `m\u00fc`, true},
 		{`"\ud83d\ude00"`, "😀", true},
@@ -61,7 +75,8 @@ func TestToLowerChangesOnlyASCIILetters(t *testing.T) {
 		if 'A' <= c && c <= 'Z' {
 			want += 'a' - 'A'
 		}
-		if got := toLower(bytes.Repeat([]byte{c}, 9)); !bytes.Equal(got, bytes.Repeat([]byte{want}, 9)) {
+		got := bytes.Repeat([]byte{c}, 9)
+		if toLower(got); !bytes.Equal(got, bytes.Repeat([]byte{want}, 9)) {
 			t.Errorf("%#x becomes %x", c, got)
 		}
 	}

@@ -15,6 +15,7 @@ type bucket struct {
 	slot int64 // its hour or minute since 1970
 
 	accepted, delivered, failed, failedAttempts int64
+	repeated                                    int64 // successful attempts besides those of delivered
 	pending                                     int64 // the highest sample
 	latencies                                   histogram[uint32]
 }
@@ -33,6 +34,7 @@ func (b *bucket) merge(o *bucket) {
 	b.delivered += o.delivered
 	b.failed += o.failed
 	b.failedAttempts += o.failedAttempts
+	b.repeated += o.repeated
 	b.pending = max(b.pending, o.pending)
 	for class, n := range o.latencies {
 		b.latencies[class] += min(n, math.MaxUint32-b.latencies[class])
@@ -51,7 +53,8 @@ func eachBucket(encoded []byte, last bucket) iter.Seq[bucket] {
 	}
 }
 
-// bucketFields stores the numbers, a bit mask of the latency classes in use, and their counts.
+// bucketFields stores the numbers, a bit mask of the latency classes in use, and their counts. The bit after
+// the classes says that repeated follows the mask.
 func bucketFields(c *codec.Coder, b *bucket) {
 	for _, n := range b.numbers() {
 		c.Int64(n)
@@ -62,8 +65,13 @@ func bucketFields(c *codec.Coder, b *bucket) {
 			used |= uint64(min(n, 1)) << class
 		}
 	}
+	if b.repeated != 0 {
+		used |= 1 << latencyClasses
+	}
 	c.Uvarint(&used)
-	c.Check(used>>latencyClasses == 0)
+	if c.Check(used>>latencyClasses <= 1); used>>latencyClasses == 1 {
+		c.Int64(&b.repeated)
+	}
 	for used &= 1<<latencyClasses - 1; used != 0; used &= used - 1 {
 		count := &b.latencies[bits.TrailingZeros64(used)]
 		n := uint64(*count)

@@ -9,7 +9,6 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/harepost/harepost/engine/account"
-	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/runner"
@@ -76,27 +75,39 @@ func (c *Collector) Count(entries []state.Entry) {
 		if e.Changed != 0 && len(c.receivers.byKey) > 0 { // if the account was deleted, the next save drops its receivers
 			c.dirty = true
 		}
+		if e.Effect != nil {
+			c.recount(e)
+		}
 		ev, ok := eventOf(e)
 		if !ok {
 			continue
 		}
-		c.countReceivers(e, &ev)
+		if !ev.Test {
+			c.countReceivers(e, &ev)
+		}
 		if ev.Endpoint.IsZero() {
 			c.countResult(e)
 		}
 		if ev.Account != last {
 			last, own = ev.Account, c.seriesOf(ev.Account)
 		}
-		for _, s := range [...]*series{server, own} {
-			if c.caughtUp || e.Index > s.loadedIndex {
-				s.index, c.dirty = e.Index, true
-				ev.addTo(s.at(hourOf(ev.At), c.core.TrustedNow))
-				ev.addTo(s.minute(minuteOf(ev.At)))
-				if !ev.app.IsZero() || !ev.Endpoint.IsZero() {
-					c.countCustomers(s, &ev, s == own)
-				}
-			}
-		}
+		c.countInSeries(server, e.Index, &ev, false)
+		c.countInSeries(own, e.Index, &ev, true)
+	}
+}
+
+// countInSeries adds the event of an entry to the series of its own account, or of the server.
+func (c *Collector) countInSeries(s *series, index uint64, ev *event, isOwn bool) {
+	if !c.caughtUp && index <= s.loadedIndex {
+		return
+	}
+	s.index, c.dirty = index, true
+	if !ev.Test {
+		ev.addTo(s.at(hourOf(ev.At), c.core.TrustedNow))
+		ev.addTo(s.minute(minuteOf(ev.At)))
+	}
+	if !ev.app.IsZero() || !ev.Endpoint.IsZero() {
+		c.countCustomers(s, ev, isOwn)
 	}
 }
 
@@ -111,14 +122,14 @@ type event struct {
 func eventOf(e *state.Entry) (ev event, ok bool) {
 	if m := e.Message(); m != nil {
 		ev.Account, ev.At, ev.accepted, ev.app = m.Account, m.ID.UnixMilli(), int64(len(e.Deliveries)), m.App
-		return ev, !e.Ignored
+		return ev, !e.Ignored && m.ReplayFrom != state.NeverReplayed
 	}
 	first, n := e.InMemory, 1
 	if len(e.Deliveries) > 0 {
 		first, n = e.Deliveries[0], len(e.Deliveries)
 	}
 	if first == nil {
-		return event{Attempted: e.Attempted, accepted: int64(len(e.Callbacks))}, e.Attempted.Account != 0 && !e.Ignored
+		return event{Attempted: e.Attempted, accepted: int64(len(e.Callbacks))}, e.Attempted.Account != 0 && (!e.Ignored || e.Attempted.Late)
 	}
 	ev.Account, ev.At, ev.accepted = first.Account, first.ID.UnixMilli(), int64(n)
 	return ev, true
@@ -128,13 +139,14 @@ func (ev *event) addTo(b *bucket) {
 	b.accepted += ev.accepted
 	switch {
 	case ev.Succeeded && ev.Repeated:
+		b.repeated++
 	case ev.Succeeded:
 		b.delivered++
-	case ev.Status.Dead() && !ev.Repeated:
-		b.failed++
-	}
-	if !ev.Succeeded && !ev.Unsent && (ev.Status.Dead() || ev.Status == delivery.Retrying || ev.Status == delivery.Delivered) {
+	case ev.Status != 0 && !ev.Unsent:
 		b.failedAttempts++
+	}
+	if ev.Status.Dead() && !ev.Late {
+		b.failed++
 	}
 	if ev.Latency > 0 {
 		b.latencies[classOf(ev.Latency)]++

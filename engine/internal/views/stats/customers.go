@@ -67,7 +67,7 @@ func (c *Collector) countCustomers(s *series, ev *event, isOwn bool) {
 		cc.messages.add(Subject{ev.Account, ev.app}, hourOf(ev.At), c.core.TrustedNow)
 	case ev.Succeeded:
 		delete(cc.suspects, ev.Endpoint)
-	case !ev.Test:
+	case !ev.Test && !ev.Late && ev.Status != delivery.Canceled:
 		if !ev.Unsent {
 			cc.failures.add(Subject{ev.Account, ev.Endpoint}, hourOf(ev.At), c.core.TrustedNow)
 		}

@@ -14,6 +14,9 @@
 // are over a day old are merged into buckets of six hours. The last hour is also counted by the
 // minute, but only in memory.
 //
+// A dead letter that is replayed is taken out of the bucket that has counted it, so that the failed
+// deliveries of a period are those that a list shows. No figure counts test events.
+//
 // A series that has messages also ranks its applications by their number of messages, and its
 // endpoints by their failed attempts. A ranking has a bounded number of counters for each hour.
 //

@@ -29,7 +29,7 @@ import (
 //	checksum  CRC-32C of the bytes before, big endian
 const (
 	fileName    = "hours"
-	fileVersion = 2
+	fileVersion = 3 // adds bucket.repeated
 )
 
 // receiversMark is the account of an empty series which states that the receivers were counted too.

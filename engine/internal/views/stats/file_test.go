@@ -22,7 +22,7 @@ func TestFilesKeepTheirBytes(t *testing.T) {
 	c, now := newCollector(t), coretest.Start.UnixMilli()
 	owner := account.Account{ID: 7, Secrets: []account.Secret{{}}}
 	coretest.Commit(t, c.core, command.AppendCreateAccount(nil, &owner, &account.Key{Account: 7}))
-	hour := bucket{hourOf(now), 1, 2, 3, 4, 5, histogram[uint32]{1: 6, 53: 7}}
+	hour := bucket{hourOf(now), 1, 2, 3, 4, 6, 5, histogram[uint32]{1: 6, 53: 7}}
 	ranked := ranking{hour: 1, floor: 2, counters: []counter{{Subject{7, fanout.ID{3}}, 4, 5}}}
 	ranked.past = ranked.appendHour(nil)
 	c.since, c.series[7] = coretest.Start, &series{index: 8, current: hour, others: hour.append(nil), customers: &customerCounts{
@@ -57,4 +57,12 @@ func TestFirstVersionOfTheLanesFileIsRead(t *testing.T) {
 	must.NoError(t, c.decodeLanes(file))
 	f := c.FailingLanes(7)[0]
 	must.Equal(t, "the lane", fmt.Sprint(f.Name.Text, f.Whole.HTTPStatus, f.URLs[0].URL, f.URLs[0].Isolated, len(f.Deliveries)), "a503 9 true 0")
+}
+
+func TestSecondVersionOfTheHoursFileIsRead(t *testing.T) {
+	file, err := hex.DecodeString("0280e8ead6c16800000000000000070888f13c020406080a828080808080801006071288f13c020406080a8280808080808010060754020417070300000000000000000000000000000000000000080a1a020417070300000000000000000000000000000000000000080a0000000001000000000000000000000000000000000000000480e8ead6c168ffffffffffffffff00000000000000000000")
+	must.NoError(t, err)
+	c := newCollector(t)
+	must.NoError(t, c.decode(file))
+	must.Equal(t, "the hour", c.series[7].current, bucket{hourOf(coretest.Start.UnixMilli()), 1, 2, 3, 4, 0, 5, histogram[uint32]{1: 6, 53: 7}})
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/engine/lane"
 	"github.com/harepost/harepost/engine/state"
 )
 
@@ -43,6 +44,7 @@ type receiver struct {
 	earlier      []byte    // encoded buckets, oldest first; appended to or replaced, never changed
 	mergedBytes  int       // the length of earlier after the last merge
 
+	name       lane.Name // of a destination of sends; zero in a file of release 0.11.0
 	key        ReceiverKey
 	object     fanout.ID // the endpoint or application; zero for a destination of sends
 	isApp      bool

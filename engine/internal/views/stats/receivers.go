@@ -3,10 +3,12 @@ package stats
 import (
 	"time"
 
+	"github.com/RaduBerinde/btreemap"
+
 	"github.com/harepost/harepost/engine/command"
-	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/stored/record"
+	"github.com/harepost/harepost/engine/lane"
 	"github.com/harepost/harepost/engine/state"
 )
 
@@ -51,21 +53,20 @@ func (c *Collector) countAt(r *receiver, index uint64, ev *event) {
 
 // receiverOf returns the receiver of a delivery's destination, which it creates if necessary.
 func (c *Collector) receiverOf(key ReceiverKey, encodedRecord []byte) *receiver {
-	r := c.receivers.byKey[key]
-	if r == nil {
-		r = c.receivers.add(key)
-		var rec delivery.Record
-		row := delivery.Row{Record: encodedRecord}
-		if delivery.HasParts(encodedRecord) && row.DecodeRecord(&rec) == nil && rec.OfMessage() {
+	r := c.receivers.use(key, false)
+	if encodedRecord != nil && r.object.IsZero() && r.name == (lane.Name{}) {
+		if rec := decodeRecord(encodedRecord); rec.OfMessage() {
 			r.object = rec.Message.Endpoint
+		} else {
+			c.receivers.setName(r, lane.NameOf(rec))
 		}
 	}
 	return r
 }
 
 func (c *Collector) receiverOfApp(ev *event, app fanout.ID) *receiver {
-	r := c.receiverOf(OfApp(ev.Account, app), nil)
-	r.object, r.isApp = app, true
+	r := c.receivers.use(OfApp(ev.Account, app), true)
+	r.object = app
 	return r
 }
 
@@ -122,6 +123,36 @@ func (c *Collector) HasReceiver(key ReceiverKey) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.receivers.byKey[key] != nil
+}
+
+// DestinationsAfter returns up to limit destinations with counts. They follow a lane in its account, ascending.
+func (c *Collector) DestinationsAfter(l state.Lane, limit int) (ids []uint64) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for key := range c.receivers.destinations.Ascend(btreemap.GT(ReceiverKey(l)), btreemap.Max[ReceiverKey]()) {
+		if key.Account != l.Account || len(ids) == limit {
+			break
+		}
+		ids = append(ids, key.Destination)
+	}
+	return ids
+}
+
+// NameOf returns the name of a destination that has counts or failures, or the zero name.
+func (c *Collector) NameOf(l state.Lane) lane.Name {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if f := c.failingLane(l); f != nil {
+		return f.Name
+	}
+	switch r := c.receivers.byKey[ReceiverKey(l)]; {
+	case r == nil:
+		return lane.Name{}
+	case r.object.IsZero():
+		return r.name
+	default:
+		return lane.Name{Kind: lane.Flow, Text: fanout.EndpointPrefix.Format(r.object)}
+	}
 }
 
 // ReceiverPeriod is Period for a receiver. It has no pending deliveries, and no buckets that end before CountedSince.

@@ -216,7 +216,7 @@ func TestReceiverHasNoBucketsForTimeThatWasNotCounted(t *testing.T) {
 		// That release writes the same file without the mark, and leaves a file of receivers as it is.
 		"release 0.10.0": func(f *traffic) {
 			old, isMarked := bytes.CutSuffix(f.file(t, fileName), codec.Append(nil, &savedSeries{account: receiversMark}, seriesFields))
-			must.Equal(t, "the version, and whether the mark is the last series", []any{old[0], isMarked}, []any{byte(2), true})
+			must.Equal(t, "the version, and whether the mark is the last series", []any{old[0], isMarked}, []any{byte(fileVersion), true})
 			must.NoError(t, f.writeFile(fileName, func(w io.Writer) error { _, err := w.Write(appendChecksum(old)); return err }))
 			f.Collector = reopen(f.Collector)
 		},

@@ -1,6 +1,7 @@
 package stats
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/binary"
 	"errors"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/harepost/harepost/engine/internal/stored/codec"
 	"github.com/harepost/harepost/engine/internal/stored/wire"
+	"github.com/harepost/harepost/engine/lane"
 )
 
 // The receivers have a file of their own. Its layout is:
@@ -20,10 +22,17 @@ import (
 //	checksum   CRC-32C of the bytes before, big endian
 const (
 	receiversFileName    = "receivers"
-	receiversFileVersion = 1
+	receiversFileVersion = 2 // adds bucket.repeated and the names
 )
 
 func receiverFields(c *codec.Coder, r *receiver) {
+	firstReceiverFields(c, r)
+	if c.Has(r.name != lane.Name{}) {
+		codec.Nested(c, &r.name, lane.Name.Append, lane.ReadName)
+	}
+}
+
+func firstReceiverFields(c *codec.Coder, r *receiver) {
 	codec.ID(c, &r.key.Account)
 	c.Uint64(&r.key.Destination)
 	c.Fixed(r.object[:])
@@ -38,13 +47,17 @@ func receiverFields(c *codec.Coder, r *receiver) {
 // decodeReceivers loads the file without its checksum. After an error, c is unchanged.
 func (c *Collector) decodeReceivers(b []byte) error {
 	sinceAt := len(b) - 8
-	if sinceAt < 1 || b[0] != receiversFileVersion {
+	if sinceAt < 1 || b[0] < 1 || b[0] > receiversFileVersion {
 		return errors.New("the version is unknown")
+	}
+	fields := receiverFields
+	if b[0] == 1 {
+		fields = firstReceiverFields
 	}
 	var saved []*receiver
 	r := wire.NewReader(b[1:sinceAt])
 	for len(r.Rest()) > 0 && r.Err() == nil {
-		saved = append(saved, new(codec.Read(&r, receiverFields)))
+		saved = append(saved, new(codec.Read(&r, fields)))
 	}
 	if r.Err() != nil {
 		return r.Err()
@@ -55,9 +68,10 @@ func (c *Collector) decodeReceivers(b []byte) error {
 		if repeated := t.byKey[s.key]; repeated != nil {
 			t.remove(repeated)
 		}
-		encoded := s.earlier
-		s.earlier, s.loadedIndex, s.mergedBytes = nil, s.index, len(encoded)*3/4 // part of it is not merged yet
+		encoded, name := s.earlier, s.name
+		s.earlier, s.name, s.loadedIndex, s.mergedBytes = nil, lane.Name{}, s.index, len(encoded)*3/4 // part of it is not merged yet
 		t.insert(s)
+		t.setName(s, name)
 		t.setEarlier(s, slices.Clone(encoded))
 	}
 	c.receivers, c.dirty = t, len(saved) > 0 // the next save drops those that were deleted since
@@ -75,9 +89,9 @@ func (c *Collector) encodeReceivers(to io.Writer) error {
 	var r receiver
 	var b []byte
 	c.eachReceiver(t, &r, func(live *receiver) {
-		wasVerified, earlierBytes := r.isVerified, len(r.earlier)
+		wasVerified, earlier := r.isVerified, r.earlier
 		isGone := nowMinute-minuteOf(r.lastAt) >= weekMinutes || c.isDeleted(&r)
-		isMerged := !isGone && earlierBytes > mergeBytes(r.mergedBytes)
+		isMerged := !isGone && len(earlier) > mergeBytes(r.mergedBytes)
 		if isMerged {
 			b = r.mergeOld(nowMinute, b[:0])
 			r.earlier = withCapacity(b)
@@ -85,7 +99,7 @@ func (c *Collector) encodeReceivers(to io.Writer) error {
 		if isGone || isMerged || r.isVerified != wasVerified {
 			c.locked(func() {
 				switch {
-				case t.byKey[r.key] != live || len(live.earlier) != earlierBytes: // it has changed; the next save tries again
+				case t.byKey[r.key] != live || !bytes.Equal(live.earlier, earlier): // it has changed; the next save tries again
 				case isGone:
 					t.remove(live)
 				default:

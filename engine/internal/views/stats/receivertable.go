@@ -1,8 +1,13 @@
 package stats
 
 import (
+	"cmp"
+	"strings"
 	"time"
 
+	"github.com/RaduBerinde/btreemap"
+
+	"github.com/harepost/harepost/engine/lane"
 	"github.com/harepost/harepost/engine/state"
 )
 
@@ -14,15 +19,16 @@ const (
 	// get their bytes in proportion to it, and take them from the block cache.
 	smallBudgetBytes = 1 << 30
 
-	receiverBytes = 384 // the size of a receiver
-	mapSlotBytes  = 96  // a receiver's share of the map; 86 were measured after many drops
+	receiverBytes = 416 // the size of a receiver
+	mapSlotBytes  = 128 // a receiver's share of the map and the tree; the map took 86 after many drops
 )
 
 // A receiverTable holds receivers in bounded memory, and drops the least recently used beyond that.
 type receiverTable struct {
-	byKey map[ReceiverKey]*receiver
-	ring  receiver  // ring.older is the most recently used receiver, and ring.newer the least
-	spare *receiver // the last one dropped, so that a full table does not allocate
+	byKey        map[ReceiverKey]*receiver
+	destinations *btreemap.BTreeMap[ReceiverKey, struct{}] // the keys of all but the applications
+	ring         receiver                                  // ring.older is the most recently used receiver, and ring.newer the least
+	spare        *receiver                                 // the last one dropped, so that a full table does not allocate
 
 	usedBytes, maxBytes int
 	mapSlots            int // the highest len(byKey), because a map does not shrink
@@ -36,6 +42,9 @@ type receiverTable struct {
 
 func (c *Collector) newReceiverTable(since time.Time) *receiverTable {
 	t := &receiverTable{byKey: make(map[ReceiverKey]*receiver), maxBytes: maxReceiversBytes, since: since.UnixMilli(), trustedNow: c.core.TrustedNow}
+	t.destinations = btreemap.New[ReceiverKey, struct{}](32, func(x, y ReceiverKey) int {
+		return cmp.Or(cmp.Compare(x.Account, y.Account), cmp.Compare(x.Destination, y.Destination))
+	})
 	if c.hasSmallBudget() {
 		t.maxBytes = int(c.budgetBytes / (smallBudgetBytes / maxReceiversBytes))
 	}
@@ -62,20 +71,32 @@ func (c *Collector) borrowMemory() error {
 
 func (t *receiverTable) totalBytes() int { return t.usedBytes + t.mapSlots*mapSlotBytes }
 
-// add adds an empty receiver as the most recently used. Its key must not be in the table.
-func (t *receiverTable) add(key ReceiverKey) *receiver {
+// use returns the receiver with a key. If there is none, it adds an empty one as the most recently used.
+func (t *receiverTable) use(key ReceiverKey, isApp bool) *receiver {
+	if r := t.byKey[key]; r != nil {
+		return r
+	}
 	r := t.spare
 	if r == nil {
 		r = new(receiver)
 	}
-	t.spare, r.key, r.since = nil, key, t.since
+	t.spare, r.key, r.isApp, r.since = nil, key, isApp, t.since
 	t.insert(r)
 	return r
 }
 
-// insert is add for a receiver that has counts, but no earlier buckets.
+// setName names a receiver that has no name yet. The next insertion trims the table.
+func (t *receiverTable) setName(r *receiver, name lane.Name) {
+	r.name = lane.Name{Kind: name.Kind, Text: strings.Clone(name.Text)}
+	t.usedBytes += len(name.Text)
+}
+
+// insert adds a receiver that has no name and no earlier buckets. Its key must not be in the table.
 func (t *receiverTable) insert(r *receiver) {
 	t.byKey[r.key] = r
+	if !r.isApp {
+		t.destinations.ReplaceOrInsert(r.key, struct{}{})
+	}
 	t.mapSlots = max(t.mapSlots, len(t.byKey))
 	t.usedBytes += receiverBytes
 	t.link(r)
@@ -118,8 +139,9 @@ func (t *receiverTable) trim() {
 
 func (t *receiverTable) remove(r *receiver) {
 	delete(t.byKey, r.key)
+	t.destinations.Delete(r.key)
 	r.unlink()
-	t.usedBytes -= receiverBytes + cap(r.earlier)
+	t.usedBytes -= receiverBytes + cap(r.earlier) + len(r.name.Text)
 	*r, t.spare = receiver{}, r
 }
 

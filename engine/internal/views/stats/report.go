@@ -13,12 +13,11 @@ const (
 	BucketLength = time.Hour
 )
 
-// Counts describe the traffic of a period.
+// Counts describe the traffic of a period. The OpenAPI document defines each figure.
 type Counts struct {
-	Accepted, Delivered int64
-	Failed              int64 // deliveries that became dead letters
-	FailedAttempts      int64
-	P50, P99            time.Duration // estimated duration of attempts; 0 without any
+	Accepted, Delivered, Failed int64
+	Attempts, FailedAttempts    int64
+	P50, P99                    time.Duration // 0 without attempts
 }
 
 // An Hour is one bucket of a Report, or of a Period.
@@ -120,5 +119,6 @@ func (c *Counts) add(b *bucket) {
 	c.Accepted += b.accepted
 	c.Delivered += b.delivered
 	c.Failed += b.failed
+	c.Attempts += b.delivered + b.repeated + b.failedAttempts
 	c.FailedAttempts += b.failedAttempts
 }

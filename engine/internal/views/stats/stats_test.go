@@ -55,10 +55,11 @@ func TestCountClassifiesEntries(t *testing.T) {
 	entries := []state.Entry{{Index: 1}, {Index: 1, Deliveries: []*state.InMemory{y, y, y}}}
 	for _, status := range delivery.Statuses[1:] {
 		a := state.Attempted{Account: 7, Status: status, At: coretest.Start.UnixMilli(), Succeeded: status == delivery.Delivered}
+		a.Unsent = status == delivery.Canceled
 		entries = append(entries, state.Entry{Index: 2, Attempted: a}, state.Entry{Index: 2, Attempted: a, Ignored: true})
 	}
 	c.Count(entries)
-	if got, want := c.Report(7).Totals, (Counts{Accepted: 3, Delivered: 1, Failed: 2, FailedAttempts: 3}); got != want {
+	if got, want := c.Report(7).Totals, (Counts{Accepted: 3, Delivered: 1, Failed: 2, Attempts: 4, FailedAttempts: 3}); got != want {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
 	wantDelivered(t, c, 8, 0)

@@ -114,7 +114,7 @@ func (c *Collector) resultsOf(a account.ID) *laneResults {
 func (c *Collector) countResult(e *state.Entry) {
 	at := &e.Attempted
 	destination, record, attempt := e.AttemptRecords()
-	if record == nil {
+	if record == nil || at.Late {
 		return
 	}
 	r := c.resultsOf(at.Account)
@@ -250,6 +250,24 @@ func (c *Collector) FailingLanes(a account.ID) (list []FailingLane) {
 		}
 	})
 	return list
+}
+
+// StreakAt returns the failures of a lane of sends since its last success.
+func (c *Collector) StreakAt(l state.Lane) Streak {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if f := c.failingLane(l); f != nil {
+		return f.Whole
+	}
+	return Streak{}
+}
+
+// failingLane returns nil if a lane has no failures. The caller holds mu.
+func (c *Collector) failingLane(l state.Lane) *FailingLane {
+	if r := c.lanes[l.Account]; r != nil {
+		return r.failing[l.Destination]
+	}
+	return nil
 }
 
 // eachResults calls fn under the lock, and lets the applier run between two accounts.

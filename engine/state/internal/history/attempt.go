@@ -2,6 +2,7 @@ package history
 
 import (
 	"encoding/binary"
+	"slices"
 	"time"
 
 	"github.com/harepost/harepost/engine/delivery"
@@ -36,7 +37,24 @@ const (
 	attemptHasRecord // from protocol.Release0_3 on; further fields belong in that record
 )
 
-func (at *Attempt) hasRecord() bool { return at.Record.Number != 0 }
+// hasRecord reports whether Record is stored. That of a cancellation has no number.
+func (at *Attempt) hasRecord() bool { return at.Record.Number != 0 || at.Record.Withheld }
+
+// CanceledMeanwhile is the warning of a failed attempt that was in flight when its delivery was canceled.
+const CanceledMeanwhile = "the delivery was canceled during this attempt"
+
+// leaves returns the status of a message that has not arrived, and whose delivery has ended with the attempt.
+func (at *Attempt) leaves() fanout.Status {
+	if slices.Contains(at.Record.Warnings, CanceledMeanwhile) {
+		return fanout.Canceled
+	}
+	return at.Status
+}
+
+// isWithdrawal reports whether the attempt leaves its message canceled by a person, and not by a script.
+func (at *Attempt) isWithdrawal() bool {
+	return at.leaves() == fanout.Canceled && (at.Status == fanout.Fail || fanout.IsCancellation(at.Record.Error))
+}
 
 // hasResponse reports whether there is anything to expunge.
 func (at *Attempt) hasResponse() bool {

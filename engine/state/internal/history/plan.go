@@ -296,7 +296,7 @@ func (p *planner) planArrived(payloads [][]byte) {
 // arrivedBefore reports whether a message had reached all its endpoints before end. It requires a
 // successful attempt before end at each endpoint that has attempts of the message, and at each endpoint
 // that missed the message because the endpoint was disabled. A delivery that ends without a request is
-// recorded as a failed attempt. If an endpoint's filter or transformation has declined the message,
+// recorded as a failed or canceled attempt. If an endpoint's filter or transformation has declined the message,
 // that endpoint needs no successful attempt.
 func (v *view) arrivedBefore(id, end delivery.ID) bool {
 	m, ok := v.message(id)
@@ -310,7 +310,7 @@ func (v *view) arrivedBefore(id, end delivery.ID) bool {
 	c := v.in(keys.SpaceAttempt)
 	for key := range c.under(withID(c.prefix, id)) {
 		at := c.attempt()
-		arrived[at.Endpoint] = arrived[at.Endpoint] || at.Status != fanout.Fail && compareIDs(lastID(key), end) < 0
+		arrived[at.Endpoint] = arrived[at.Endpoint] || at.Status != fanout.Fail && !at.isWithdrawal() && compareIDs(lastID(key), end) < 0
 	}
 	for _, p := range m.Polled {
 		arrived[p.Endpoint] = v.confirmed(m.App, p.Endpoint) >= p.Offset || v.isForListen(m.App, p.Endpoint)

@@ -23,7 +23,7 @@ const (
 	sending                      // its delivery waits for a further attempt
 	failed                       // its delivery has ended, and no attempt has succeeded
 	succeeded
-	canceled // by the transformation, and no attempt has succeeded
+	canceled // by a person or the transformation, and no attempt has succeeded
 )
 
 var statusOfClass = [...]fanout.Status{
@@ -139,20 +139,20 @@ func (v *view) progress(m *Message, endpoint fanout.ID, inMemory []Waiting) (Pro
 	case outcome == fanout.Success:
 		p.Status, p.Delivery = outcome, delivery.ID{}
 	default:
-		p.Status, p.Delivery = fanout.Fail, delivery.ID{}
+		p.Status, p.Delivery = fanout.Canceled, delivery.ID{}
 	}
 	return p, true
 }
 
-// outcome returns Success if an attempt under a prefix has succeeded, or else the status of the last,
+// outcome returns Success if an attempt under a prefix has succeeded, or else the status that the last leaves,
 // or Pending if there is none.
 func (v *view) outcome(prefix []byte) fanout.Status {
 	c, last := v.in(keys.SpaceAttempt), fanout.Pending
 	for range c.scan(prefix, keys.Successor(prefix), false) {
-		if status := c.attempt().Status; status == fanout.Success {
-			return status
+		if at := c.attempt(); at.Status == fanout.Success {
+			return at.Status
 		} else if last == fanout.Pending {
-			last = status
+			last = at.leaves()
 		}
 	}
 	return last

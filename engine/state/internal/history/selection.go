@@ -103,6 +103,9 @@ func (sel *Selector) rule() (search, func(*view, hit) (delivery.ID, bool)) {
 			return h.id, false
 		}
 		at := c.attempt()
+		if sel.Status == nil && at.isWithdrawal() {
+			return h.id, false
+		}
 		if !hasClass(at.class()) || sel.isEarlier(at.ID.Time()) {
 			return h.id, hasClass(at.class())
 		}
@@ -112,15 +115,15 @@ func (sel *Selector) rule() (search, func(*view, hit) (delivery.ID, bool)) {
 		if at = c.attempt(); !at.Next.IsZero() {
 			return h.id, hasClass(at.class()) && (sel.Status == nil || *sel.Status == fanout.Sending)
 		}
-		return h.id, hasClass(at.class()) && (sel.Status == nil || *sel.Status == at.Status)
+		return h.id, hasClass(at.class()) && (sel.Status == nil && !at.isWithdrawal() || sel.Status != nil && *sel.Status == at.leaves())
 	}
 }
 
 // isEarlier reports whether a time is before the selection's AsOf, if that is set.
 func (sel *Selector) isEarlier(t time.Time) bool { return sel.AsOf.IsZero() || t.Before(sel.AsOf) }
 
-// hasEndedUndelivered reports whether a message's delivery has ended because its requests have failed or
-// its endpoint was disabled, and no attempt has ever succeeded.
+// hasEndedUndelivered reports whether a message's delivery has ended because its requests have failed, or
+// its endpoint was disabled or did not subscribe, and no attempt has ever succeeded.
 func (sel *Selector) hasEndedUndelivered(v *view, message delivery.ID) (ended bool) {
 	c, prefix := v.in(keys.SpaceAttempt), endpointPrefix(keys.SpaceAttempt, v.account, message, sel.Endpoint)
 	for range c.under(prefix) {
@@ -128,21 +131,31 @@ func (sel *Selector) hasEndedUndelivered(v *view, message delivery.ID) (ended bo
 		if at.Status == fanout.Success {
 			return false
 		}
-		ended = sel.isEarlier(at.ID.Time()) && (at.showsFailure() || at.errorText() == fanout.NotSentToDisabled)
+		if at.Status == fanout.Fail && at.isWithdrawal() { // the cancellation before it decides
+			continue
+		}
+		wasLeftOut := at.errorText() == fanout.NotSentToDisabled || at.errorText() == fanout.NotSubscribed
+		ended = sel.isEarlier(at.ID.Time()) && (at.showsFailure() || wasLeftOut)
 	}
 	return ended && !v.in(keys.SpaceHold).find(inSpace(keys.SpaceHold, prefix))
 }
 
-// isWithdrawn reports whether a user has canceled a message's delivery, which a recovery must not undo.
+// isWithdrawn reports whether a person has canceled a message's delivery, which a recovery must not undo.
 func (sel *Selector) isWithdrawn(v *view, message delivery.ID) bool {
 	c := v.in(keys.SpaceAttempt)
+	var wasCanceled, wasTriedAgain bool
 	for range c.under(endpointPrefix(keys.SpaceAttempt, v.account, message, sel.Endpoint)) {
-		if at := c.attempt(); at.errorText() == fanout.CanceledOnRequest {
-			wasReplayed, err := sel.WasReplayed(message)
-			return v.check(message[:], err) && !wasReplayed
+		if at := c.attempt(); at.isWithdrawal() || fanout.IsCancellation(at.errorText()) {
+			wasCanceled, wasTriedAgain = true, false
+		} else if sel.isEarlier(at.ID.Time()) {
+			wasTriedAgain = true
 		}
 	}
-	return false
+	if !wasCanceled || !wasTriedAgain {
+		return wasCanceled
+	}
+	wasReplayed, err := sel.WasReplayed(message) // release 0.11.0 did not mark an attempt that was in flight
+	return v.check(message[:], err) && !wasReplayed
 }
 
 // isTest reports whether a message is a test event.

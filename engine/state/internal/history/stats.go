@@ -59,9 +59,11 @@ func (v *view) countEntries(sum, withheld *pebbledb.Counts, list hash, endpoint 
 	c := v.in(s.space)
 	for prefix := range s.series(c, keys.DayOf(from)) {
 		for key := range c.scan(withID(prefix, firstID(from)), withID(prefix, firstID(to)), true) {
-			if class := prefix[listEnd]; class == canceledClass {
+			switch class := prefix[listEnd]; {
+			case c.isUncounted():
+			case class == canceledClass:
 				withheld[0]++
-			} else if class != attemptFailed || !v.isUnsent(c.idValue(), endpoint, lastID(key)) {
+			case class != attemptFailed || !v.isUnsent(c.idValue(), endpoint, lastID(key)):
 				sum[class&attemptFailed]++
 			}
 		}

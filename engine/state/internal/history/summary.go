@@ -32,16 +32,20 @@ func (v *view) summarize(m *Message, inMemory []Waiting) (s Summary) {
 		if r := wire.NewReader(attempts.value()); r.Byte()&attemptFailed == 0 && v.check(key, r.Err()) {
 			counts[endpoint] = &s.Delivered
 		} else if counts[endpoint] != &s.Delivered {
-			counts[endpoint] = &s.Failed
-			if attempts.attempt().Status == fanout.Canceled {
+			switch at := attempts.attempt(); {
+			case at.isWithdrawal():
+				counts[endpoint] = &s.Canceled
+			case at.Status == fanout.Canceled:
 				counts[endpoint] = &s.Skipped
+			default:
+				counts[endpoint] = &s.Failed
 			}
 		}
 	}
 	wait := func(endpoint fanout.ID, id delivery.ID, due int64) {
 		if v.reader.IsEnded(v.account, endpoint) {
 			if counts[endpoint] != &s.Delivered {
-				counts[endpoint] = &s.Failed
+				counts[endpoint] = &s.Canceled
 			}
 			return
 		}

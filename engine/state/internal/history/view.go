@@ -126,9 +126,17 @@ func (c *cursor) value() []byte {
 	return value
 }
 
+// uncountedMark follows the id in the index entry of an attempt with Delivery.Uncounted.
+const uncountedMark = 1
+
+func (c *cursor) isUncounted() bool {
+	value := c.value()
+	return len(value) == idBytes+1 && value[idBytes] == uncountedMark
+}
+
 // idValue returns a value that is an id.
 func (c *cursor) idValue() (id delivery.ID) {
-	if value := c.value(); len(value) == idBytes {
+	if value := c.value(); len(value) == idBytes || c.isUncounted() {
 		return delivery.ID(value)
 	}
 	c.view.check(c.key(), wire.ErrMalformed)

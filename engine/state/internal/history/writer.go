@@ -27,6 +27,7 @@ type Delivery struct {
 	Stored        bool // it had a pending row in Pebble, and so a hold
 	Irregular     bool // it was replayed, resent or canceled, so its class must be looked up
 	Arrived       bool // an earlier attempt has succeeded
+	Uncounted     bool // Stats leaves out its attempts; from protocol.Release0_12 on
 
 	// Mirrored means that it is the only delivery of its message at the endpoint, and the class of
 	// the message follows its status. That is the case from protocol.Release0_3 on.
@@ -99,7 +100,7 @@ func (w *Writer) PutAttempt(b *pebble.Batch, d *Delivery, url string, made *deli
 		next = succeeded
 	case retrying:
 		next, at.Next = sending, made.NextAttemptAt
-	case at.Status == fanout.Canceled:
+	case at.leaves() == fanout.Canceled:
 		next = canceled
 	}
 	at.Record.NextAttemptAt = at.Next
@@ -109,7 +110,10 @@ func (w *Writer) PutAttempt(b *pebble.Batch, d *Delivery, url string, made *deli
 	}
 
 	w.setPlaces(d.App, d.Endpoint, d.Channels, d.Tags, d.EventType, d.Pooled)
-	if err := w.index(b, &entry{keys.SpaceAttemptIndex, d.Account, at.class(), id}, d.Message[:]); err != nil {
+	if w.value = append(w.value[:0], d.Message[:]...); d.Uncounted {
+		w.value = append(w.value, uncountedMark)
+	}
+	if err := w.index(b, &entry{keys.SpaceAttemptIndex, d.Account, at.class(), id}, w.value); err != nil {
 		return err
 	}
 	var n pebbledb.Counts
@@ -119,7 +123,7 @@ func (w *Writer) PutAttempt(b *pebble.Batch, d *Delivery, url string, made *deli
 		list = list.ofCanceled()
 	}
 	w.key, w.value = appendCounterKey(w.key[:0], d.Account, list, id.UnixMilli()), n.Append(w.value[:0])
-	if !at.isUnsent() {
+	if !at.isUnsent() && !d.Uncounted {
 		if err := b.Merge(w.key, w.value, nil); err != nil {
 			return err
 		}
@@ -159,7 +163,7 @@ func newAttempt(d *Delivery, url string, made *delivery.Attempt) (at Attempt) {
 	} else if made.Outcome != delivery.OutcomeDelivered {
 		at.Status = fanout.Fail
 	}
-	if d.Mirrored && made.Number != 0 { // release 0.2.0 cannot read a record
+	if d.Mirrored && (made.Number != 0 || made.Withheld) { // release 0.2.0 cannot read a record
 		at.Record = *made
 		at.Record.URL, at.Record.ResponseBody = "", nil
 		at.Record.BodyTruncated, at.Record.HistoryTruncated = made.HistoryTruncated, false
