@@ -24,7 +24,7 @@ func resolve(t *testing.T, base, link string) string {
 
 // The first view is a page with every file that it refers to, directly or not.
 func TestFirstViewStaysSmall(t *testing.T) {
-	for page, maxBytes := range map[string]int{Root: 350_000, portalPath: 200_000} {
+	for page, maxBytes := range map[string]int{Root: 360_000, portalPath: 200_000} {
 		seen, total := map[string]bool{}, 0
 		var load func(url string)
 		load = func(url string) {

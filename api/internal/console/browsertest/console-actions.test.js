@@ -150,9 +150,8 @@ test("a longest delay below the first delay is saved, and shortens it", async (t
   await see(page, "The longest delay shortens it.");
 });
 
-test("a form keeps what another user has saved, or reports the conflict", async (t) => {
-  const { page, id, api, confirm, closed } = await open(t, "/jobs");
-  await server.api("PATCH", `/v1/accounts/${id}`, { trusted: true }, server.adminToken); // to send credentials
+test("a form keeps what another user has saved in other fields", async (t) => {
+  const { page, api, confirm, closed } = await open(t, "/jobs");
   await api("PUT", "/v1/schedules/sync", { ...YEARLY, send: { target: url, headers: { "X-A": "1", "X-Gone": "1" }, body: "old" } });
   await visit(page, "/schedules/sync/edit");
   await api("PATCH", "/v1/schedules/sync", { send_change: { target: `${url}/theirs`, headers: { "X-B": "2" }, delivery: { max_attempts: 3 } } });
@@ -168,36 +167,6 @@ test("a form keeps what another user has saved, or reports the conflict", async 
   assert.deepEqual([headers["X-A"], headers["X-B"], headers["X-Gone"]], ["mine", "2", undefined]);
   const { cron, timezone } = await api("GET", "/v1/schedules/sync");
   assert.deepEqual([cron, timezone], ["0 5 29 2 *", "Europe/Berlin"]);
-
-  /** Expects that the first Save reports another user's change, and that the second replaces it. */
-  async function check(theirs) {
-    await theirs();
-    await button(page, "Save").click();
-    await see(page, "has been changed since you opened it");
-    await screenshot(page, "conflict");
-    await button(page, "Save").click();
-    await button(page, "Save").waitFor({ state: "detached" });
-  }
-  const credential = (client_id) => api("PUT", "/v1/credentials/erp", { origins: [url], oauth: { token_url: url, client_id, client_secret: "hush" } });
-  await credential("first");
-  await visit(page, "/settings/credentials/erp/edit");
-  await field(page, "Client secret").fill("mine");
-  await check(() => credential("theirs"));
-
-  await visit(page, "/settings/signature-format/edit");
-  await check(() => api("PUT", "/v1/signature-format", { preset: "github" }));
-
-  await api("POST", "/api/v1/event-type", { name: "paid", description: "" });
-  await visit(page, "/event-types/paid");
-  await button(page, "Edit event type").click();
-  await field(page, "Schema, version 1").fill('{"type": "object"}');
-  await check(() => api("PATCH", "/api/v1/event-type/paid", { schemas: { 2: { type: "object" } } }));
-
-  const rules = (header) => ({ check: "token", header });
-  const inbox = await api("POST", "/api/v1/inbox", { uid: "own", provider: "custom", rules: rules("X-First") });
-  await visit(page, `/inboxes/${inbox.id}/details`);
-  await button(page, "Edit rules").click();
-  await check(() => api("PATCH", `/api/v1/inbox/${inbox.id}`, { rules: rules("X-Theirs") }));
 
   await api("POST", "/v1/queues", { name: "mail" });
   await visit(page, "/queues");

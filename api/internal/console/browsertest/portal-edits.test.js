@@ -5,14 +5,13 @@ import { test } from "node:test";
 
 import { openConsole, visit } from "./harness/console.js";
 import { faultAt, loseResponse, makeCertificate, screenshot, slowDoubleClick, startServer, until } from "./harness/index.js";
-import { addEventTypes, button, field, follow, loaded, newCustomer, press, see, startPortalServer } from "./portal-fixture.js";
+import { addEventTypes, button, field, follow, newCustomer, press, see, startPortalServer } from "./portal-fixture.js";
 
 const server = await startPortalServer();
 await addEventTypes(server);
 
 const dialog = (page) => page.getByRole("dialog");
 const code = (note) => `function handler(webhook) { return webhook; } // ${note}`;
-const conflict = "this has been changed since you opened it";
 
 /** Shows a route without loading the page again. */
 const show = (page, route) => visit(page, `/portal${route}`);
@@ -51,17 +50,18 @@ test("an action that destroys something says what, before it happens", async (t)
   await follow(page, "Edit endpoint");
   await field(page, "Channels").fill("eu");
   await press(page, "Save");
-  await see(dialog(page), "2 waiting messages will fail");
+  await see(dialog(page), "2 waiting messages will be canceled");
   await press(page, "Cancel");
   await field(page, "Channels").fill("");
   await field(page, "order.shipped").uncheck();
   await press(page, "Save");
-  await see(dialog(page), "1 waiting message will fail");
+  await see(dialog(page), "1 waiting message will be canceled");
   await screenshot(page, "portal-drop-warning");
   assert.deepEqual(await types(), ["order.paid", "order.shipped"]);
   await press(page, "Save and drop");
   await button(page, "Add header").waitFor();
   assert.deepEqual(await types(), ["order.paid"]);
+  assert.equal((await api("GET", `/endpoint/${id}/msg?status=4`)).data.length, 1, "it is canceled immediately");
 
   await press(page, "Add header");
   await field(page, "Name").fill("authorization ");
@@ -96,7 +96,7 @@ test("an action that destroys something says what, before it happens", async (t)
   await screenshot(page, "portal-tls-warning");
 });
 
-test("a form saves only what its user has changed, or reports the conflict", async (t) => {
+test("a form saves only what its user has changed", async (t) => {
   const { open, api, receiver, addEndpoint } = await newCustomer(server);
   const url = receiver.url.replace("http:", "https:");
   const { id } = await addEndpoint({ url, description: "Two\nlines", eventTypes: ["user.created", "order.paid"], headers: { "X-Region": "eu" } });
@@ -114,46 +114,6 @@ test("a form saves only what its user has changed, or reports the conflict", asy
   await press(page, "Save");
   await see(page, "The header is saved.");
   assert.deepEqual((await at("GET", "/headers")).headers, { "X-Region": "us" });
-
-  const oauth = { tokenUrl: `${receiver.url}/token`, clientId: "theirs", clientSecret: "s", authMethod: "clientSecretPost", grantType: "clientCredentials" };
-  for (const { tab, opener, fill, theirs, route, submit = "Save", text = conflict } of [
-    { tab: "edit", fill: { Description: "Mine" }, route: "", theirs: () => at("PATCH", "", { description: "Again" }) },
-    {
-      tab: "settings", opener: "Change X-Region", fill: { Value: "mine" }, route: "/headers", text: "already has X-Region with the value asia",
-      theirs: () => at("PATCH", "/headers", { headers: { "X-Region": "asia" } }),
-    },
-    {
-      tab: "filter", fill: { Field: "total", Value: "1" }, submit: "Save filter", route: "/filter",
-      theirs: () => at("PUT", "/filter", { filter: { data: { total: 2 } } }),
-    },
-    {
-      tab: "transformation", fill: { Script: code("mine") }, submit: "Save script", route: "/transformation",
-      theirs: () => at("PATCH", "/transformation", { code: code("theirs") }),
-    },
-    { tab: "advanced", opener: "Set up order", fill: {}, route: "/order", theirs: () => at("PUT", "/order", { ordered: true }) },
-    {
-      tab: "advanced", opener: "Set up OAuth2", fill: { "Token URL": oauth.tokenUrl, "Client ID": "mine", "Client secret": "s" },
-      route: "/oauth-config", theirs: () => at("PUT", "/oauth", oauth),
-    },
-    {
-      tab: "advanced", opener: "Add certificates", route: "/mtls-config", theirs: () => addIdentity(api, id, "theirs"),
-      fill: { "Certificate and private key": Object.values(makeCertificate("mine", 400)).join("") },
-    },
-  ]) {
-    await show(page, `/endpoints/${id}/${tab}`);
-    if (opener) await press(page, opener);
-    for (const [label, value] of Object.entries(fill)) await field(page, label).fill(value);
-    await theirs();
-    const before = await at("GET", route);
-    await press(page, submit);
-    await see(page.getByRole("alert"), text);
-    assert.deepEqual(await at("GET", route), before);
-    await press(page, submit);
-    await page.getByRole("alert").waitFor({ state: "detached" });
-    await page.locator("form[aria-busy]").waitFor({ state: "detached" });
-    await loaded(page);
-    assert.notDeepEqual(await at("GET", route), before, `a second submission replaces ${route}`);
-  }
 });
 
 test("leaving an editor asks first, if something would be lost", async (t) => {

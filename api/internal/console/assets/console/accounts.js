@@ -3,6 +3,7 @@
 import { path } from "../shared/api.js";
 import { formDialog } from "../shared/dialog.js";
 import { h } from "../shared/dom.js";
+import { changes, patcher } from "../shared/edits.js";
 import { checkbox, input } from "../shared/form.js";
 import { number } from "../shared/format.js";
 import { navigate, reload } from "../shared/router.js";
@@ -88,14 +89,15 @@ async function create() {
 
 async function edit(account) {
   // Only changed fields are sent, so that a rename cannot undo another operator's suspension.
+  const patch = patcher(serverAPI, accountPath(account), account);
   function onSubmit(values) {
-    const changes = Object.entries({
+    const changed = changes(account, {
       name: values.name.trim(),
       rate_limit_per_minute: values.limit === "" ? null : Number(values.limit),
       trusted: "trusted" in values,
       suspended: "suspended" in values,
-    }).filter(([field, value]) => value !== account[field]);
-    return changes.length > 0 && serverAPI.patch(accountPath(account), Object.fromEntries(changes));
+    });
+    return Object.keys(changed).length > 0 && patch(changed);
   }
   const saved = await formDialog({ title: `Edit ${account.name}`, submit: "Save", onSubmit },
     nameField(account.name),

@@ -59,6 +59,15 @@ function readChange({ from = "", to = "", headers = "", removed = "", when, not_
   return { ...change, replay: Boolean(replay) };
 }
 
+/**
+ * Reports whether a change makes deliveries due. Any other has no rate, because it must reach each delivery
+ * before that is sent as it was.
+ * @param {Record<string, string>} values
+ */
+function makesDue({ when, not_before, replay }) {
+  return when === "at" ? Date.parse(not_before) <= Date.now() : when === "now" || Boolean(replay);
+}
+
 function receiverFields() {
   const url = { inputmode: "url", autocapitalize: "off" };
   return [
@@ -88,7 +97,7 @@ function timeFields(value) {
 
 /**
  * @param {Count[]} counts
- * @param {number} rate
+ * @param {number} rate 0 for none.
  * @param {() => Promise<void>} start
  */
 function summary(counts, rate, start) {
@@ -99,7 +108,7 @@ function summary(counts, rate, start) {
   return notice(changed > 0 && !skipped ? "info" : "warn",
     h("div", {},
       h("p", {}, matched === 0 ? "No delivery matches." : [h("strong", {}, deliveries(changed)), " will be changed."],
-        changed > rate && ` That takes about ${duration((changed / rate) * 1000)}.`),
+        rate > 0 && changed > rate && ` That takes about ${duration((changed / rate) * 1000)}.`),
       skipped > 0 && h("p", {}, `${number(skipped)} will be skipped, such as ${reason}.`),
       warnings && h("p", {}, `The server warns: ${warnings.join("; ")}.`)),
     changed > 0 && button(`Change ${deliveries(changed)}`, start, { class: "primary" }));
@@ -146,19 +155,21 @@ export async function bulkChangeView({ query, signal }) {
   /** @param {Record<string, string>} values */
   async function onSubmit(values) {
     discardCount();
-    const [edit, rate, change] = [edits, Number(values.rate), readChange(values)];
+    const [edit, change] = [edits, readChange(values)];
+    const rate = () => (makesDue(values) ? Number(values.rate ?? defaultRate) : 0); // the chosen time may pass
     /** @type {(status: string | undefined, options: object) => Promise<Count>} */
     const post = (status, options) => api.post("/deliveries/change", { filter: { ...shown, status }, change, ...options });
     const counts = await Promise.all(jobStatuses[status].map((one) => post(one, { dry_run: true })))
       .catch(atField((name) => name.replace(/^replace_prefix\.?|\..*/, "") || "to"));
+    // The count stays until the start has succeeded, so that a repeat is the same request.
     async function start() {
-      discardCount();
       const parts = counts.map((n, i) => ({ ...n, status: jobStatuses[status][i] })).filter((n) => n.matched > n.skipped);
-      for (const part of parts) await post(part.status, { as_of: part.as_of, rate_per_second: Math.ceil(rate / parts.length) });
+      for (const part of parts) await post(part.status, { as_of: part.as_of, rate_per_second: Math.ceil(rate() / parts.length) || undefined });
+      discardCount();
       await showJob("The change has started.");
     }
     if (edit !== edits) return;
-    fill(result, summary(counts, rate, start));
+    fill(result, summary(counts, rate(), start));
     result.scrollIntoView({ block: "nearest" });
   }
 
@@ -174,10 +185,10 @@ export async function bulkChangeView({ query, signal }) {
       card({ title: "What changes", description: mayMove && "A new URL or header skips the messages of applications: edit their endpoints instead." },
         mayMove && receiverFields(),
         timeFields(mayMove ? "" : "now"),
-        h("div", { class: "short" }, input("Deliveries per second", {
+        onlyIf(makesDue, h("div", { class: "short" }, input("Deliveries per second", {
           name: "rate", type: "number", min: 1, max: 1_000_000, value: defaultRate, required: true,
-          hint: "Choose a rate that the receiver can handle. It does not apply at a future time, when all are due together.",
-        }))),
+          hint: "Choose a rate that the receiver can handle.",
+        })))),
       h("div", { class: "row" }, submitButton("Count first", ""), h("small", {}, "Counting changes nothing.")),
       result),
     jobs.element,

@@ -3,6 +3,7 @@
 import { path } from "../shared/api.js";
 import { formDialog } from "../shared/dialog.js";
 import { h } from "../shared/dom.js";
+import { changeSaver } from "../shared/edits.js";
 import { input, select } from "../shared/form.js";
 import { timeField } from "../shared/range.js";
 import { button, toast } from "../shared/widgets.js";
@@ -27,8 +28,20 @@ import { waitingReason } from "./words.js";
  * @property {string} [message_id]
  */
 
-/** @type {(delivery: Pending, fields: object) => Promise<{warnings?: string[]}>} */
-const save = ({ queue_id: id }, fields) => api.patch(path`/deliveries/${id}`, fields);
+/**
+ * Returns what a person can change in a delivery, by the names of a change. The time of its next attempt is left
+ * out, because each attempt moves it.
+ * @param {Pending} delivery
+ */
+function editable({ target, headers = {}, expires_at, max_attempts, timeout_ms }) {
+  return { target, expires_at, max_attempts, timeout_ms, ...byHeader(headers) };
+}
+
+/** @param {Record<string, unknown>} headers */
+const byHeader = (headers) => Object.fromEntries(Object.entries(headers).map(([name, value]) => [`header ${name.toLowerCase()}`, value]));
+
+/** @param {Pending} delivery */
+const routeOf = ({ queue_id: id }) => path`/deliveries/${id}`;
 
 /** @param {Pending} delivery */
 async function runNow({ queue_id: id, status }) {
@@ -44,7 +57,7 @@ async function move(delivery) {
   const moved = await formDialog({
     title: "Move the next attempt",
     submit: "Move",
-    onSubmit: ({ not_before }) => save(delivery, { not_before }),
+    onSubmit: ({ not_before }) => api.patch(routeOf(delivery), { not_before }),
   },
   timeField("Next attempt", { name: "not_before", value: delivery.next_attempt_at ?? "", required: true }),
   h("p", {}, "This is your local time. A time in the past means now.", line && ` Later deliveries of its ${line} may have to wait for it.`));
@@ -97,6 +110,7 @@ function policyFields({ max_attempts: attempts, attempts_source: isDefault, time
 async function edit(delivery) {
   /** @type {Record<string, string>} */
   let initial = {};
+  const save = changeSaver(editable(delivery), async () => editable(await api.get(routeOf(delivery), { include: session.payloads ? "payload" : null })));
   /** @param {Record<string, string>} values */
   async function onSubmit(values) {
     /** @param {string} name */
@@ -104,12 +118,14 @@ async function edit(delivery) {
     if (!Object.keys(values).some(edited)) throw new Error("Nothing is changed yet.");
     if (edited("target")) refuseHiddenURL("target", values.target.trim());
     const policy = Object.entries(policyReaders).filter(([name]) => edited(name) && values[name]);
-    return save(delivery, {
+    const change = {
       ...(edited("target") && { target: values.target.trim() }),
       ...(edited("headers") && { headers: changedHeaders(delivery.headers ?? {}, values.headers) }),
       ...(edited("expires_at") && { expires_at: values.expires_at || null }),
       delivery: Object.fromEntries(policy.map(([name, read]) => [name, read(values[name])])),
-    });
+    };
+    const { headers = {}, delivery: policyChange, ...others } = change;
+    return save({ ...others, ...policyChange, ...byHeader(headers) }, () => api.patch(routeOf(delivery), change));
   }
   const fields = h("div", { class: "stack" },
     session.payloads && [

@@ -3,6 +3,7 @@
 import { path } from "../shared/api.js";
 import { formDialog } from "../shared/dialog.js";
 import { h } from "../shared/dom.js";
+import { changeSaver } from "../shared/edits.js";
 import { input } from "../shared/form.js";
 import { number } from "../shared/format.js";
 import { button, toast } from "../shared/widgets.js";
@@ -48,16 +49,24 @@ export function controls(destination, refresh, { parent = hostOf(destination), s
   }
   const control = (label, action, key) =>
     button(label, () => action().then(refresh), { class: size, "data-key": key, "aria-label": `${label} ${name}` });
+  // A destination that is no longer known has no limits.
+  const read = () => api.get(route, query).then(({ data }) => data[0], (error) => (error.status === 404 ? {} : Promise.reject(error)));
   const save = (change) => api.patch(route, change, query);
   return [
     destination.quota?.used > 0 && (parent || !size) && // a list of destinations has no space for it
       control("Reset quota", () => resetDialog(destination.quota, () => save({ reset_quota: true })), "reset"),
     control(destination.paused ? "Resume" : "Pause", togglePause),
-    control("Limit", () => limitDialog(destination, save)),
+    control("Limit", () => limitDialog(destination, read, save)),
   ];
 }
 
-function limitDialog(destination, save) {
+/** Returns the limits of a destination without their use, which changes by itself. */
+function limitsOf({ rate, parallelism, quota }) {
+  return { rate, parallelism, quota: quota && { limit: quota.limit, period_seconds: quota.period_seconds } };
+}
+
+function limitDialog(destination, read, save) {
+  const saveChanges = changeSaver(limitsOf(destination), () => read().then(limitsOf));
   // An unchanged limit is not saved: it may come from sends, which could then no longer change it.
   async function onSubmit(values) {
     const changes = ["rate", "parallelism"]
@@ -67,7 +76,8 @@ function limitDialog(destination, save) {
     if (["limit", "period_seconds"].some((name) => quota?.[name] !== destination.quota?.[name])) {
       changes.push(["quota", quota]);
     }
-    if (changes.length > 0) await save(Object.fromEntries(changes));
+    const changed = Object.fromEntries(changes);
+    if (changes.length > 0) await saveChanges(changed, () => save(changed));
   }
   const field = (label, name, range) =>
     input(label, { name, type: "number", value: destination[name], ...range });

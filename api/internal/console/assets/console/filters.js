@@ -45,7 +45,7 @@ const choices = {
 const placeholders = {
   app: "name, UID or ID",
   endpoint: "UID or ID",
-  destination: "host or flow:key",
+  destination: "host, host:port or flow:key",
   queue: "name",
   schedule_id: "ID",
   key_id: "ID",

@@ -127,10 +127,12 @@ function attemptURLs(job) {
   return { failed: list({ failed_since: job.created_at }), waiting: list({ status: "pending" }) };
 }
 
+const hasNoResult = (attempts) => attempts?.delivered + attempts?.failed + attempts?.waiting === 0;
+
 /** Says how the attempts of a job have ended. */
-function describeAttempts({ done, attempts }, urls) {
-  const isEmpty = attempts.delivered + attempts.failed + attempts.waiting === 0;
-  return isEmpty ? "No delivery was waiting for a retry." : replayResult(attempts, done, urls);
+function describeAttempts({ done, attempts, change }, urls) {
+  if (!hasNoResult(attempts)) return replayResult(attempts, done, urls);
+  return change?.replay ? "No dead letter was replayed." : "No delivery was waiting for a retry.";
 }
 
 /** Returns the parts of a job's change, as pairs of a label and a value. */
@@ -178,7 +180,7 @@ function subject(job) {
 /** Returns the tone and the name of a job that is done. */
 function outcome({ kind, change, done, skipped, attempts }) {
   if (skipped > 0 && !attempts?.failed && !attempts?.waiting) return ["warn", done > 0 ? "Partly done" : "Skipped"];
-  const asksForAttempts = attempts || kind === "replay" || kind === "resend" || change?.replay || change?.keep_retries;
+  const asksForAttempts = kind === "replay" || kind === "resend" || change?.keep_retries || change?.replay && !hasNoResult(attempts);
   return asksForAttempts ? replayOutcome(attempts, done) : ["good", "Done"];
 }
 

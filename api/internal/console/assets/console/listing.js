@@ -10,7 +10,7 @@ export async function liveList(options) {
   try {
     return await live(options);
   } catch (error) {
-    if (error.status !== 400 && error.status !== 404) throw error;
+    if (![400, 403, 404].includes(error.status)) throw error;
     return { element: notice("bad", error.message) };
   }
 }

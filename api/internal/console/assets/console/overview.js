@@ -5,7 +5,7 @@ import { isOfCopy, loadConditions, verdict } from "../shared/conditions.js";
 import { h, patch } from "../shared/dom.js";
 import { number } from "../shared/format.js";
 import {
-  chartTable, countingNote, deliverySeries, latencyFigure, latencySeries, periods, total, units,
+  chartTable, countingNote, deliverySeries, failedNote, latencyFigure, latencySeries, periods, total, units,
 } from "../shared/traffic.js";
 import { card, figures, pageHeader } from "../shared/widgets.js";
 import { overviewExtras } from "./conditions.js";
@@ -65,7 +65,7 @@ export async function overviewView({ query, signal }) {
 async function periodWithData() {
   async function traffic(period) {
     const { totals: sums } = await api.get("/stats", { period });
-    return sums.accepted + sums.delivered + sums.failed_attempts;
+    return sums.accepted + sums.attempts;
   }
   const day = await traffic("day");
   if (day === 0 && await traffic("week") > 0) return "week";
@@ -101,7 +101,7 @@ function totals({ totals: sums, pending }, since, failedHref) {
   return figures([
     figure("Accepted", sums.accepted, "new deliveries", { since }),
     figure("Delivered", sums.delivered, "got a 2xx response", { status: "delivered", updated_since: since }),
-    { label: "Failed", value: total(sums.failed), note: "rejected or given up", href: failedHref },
+    { label: "Failed", value: total(sums.failed), note: failedNote, href: failedHref },
     figure("Pending", pending, "queued or retrying", { status: "pending" }),
     figure("Failed attempts", sums.failed_attempts, "including retries", { failed_since: since }),
     { ...latencyFigure(sums), href: href("/destinations") },

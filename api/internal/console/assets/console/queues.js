@@ -1,9 +1,9 @@
 // The named queues of an account.
 
-import { changes } from "../portal/fields.js";
 import { path } from "../shared/api.js";
 import { formDialog } from "../shared/dialog.js";
 import { h } from "../shared/dom.js";
+import { changes, patcher } from "../shared/edits.js";
 import { checkbox, FieldError, form, input, submitButton } from "../shared/form.js";
 import { count, number } from "../shared/format.js";
 import { live } from "../shared/live.js";
@@ -34,9 +34,12 @@ async function create() {
   /** @param {Record<string, string>} values */
   async function onSubmit(values) {
     const name = values.name.trim();
+    const request = { name, parallelism: Number(values.parallelism), paused: "paused" in values };
     // The API would change the existing queue, and could resume it.
-    if ((await loadQueues()).some((queue) => queue.name === name)) throw new FieldError("name", "This queue exists already.");
-    return api.post("/queues", { name, parallelism: Number(values.parallelism), paused: "paused" in values });
+    if (!api.isRepeat("POST", "/queues", request) && (await loadQueues()).some((queue) => queue.name === name)) {
+      throw new FieldError("name", "This queue exists already.");
+    }
+    return api.post("/queues", request);
   }
   const created = await formDialog({ title: "Create a queue", submit: "Create", onSubmit },
     input("Name", { name: "name", required: true, hint: "Letters, digits, hyphens, underscores and dots. A send names it in its field queue." }),
@@ -49,8 +52,9 @@ async function create() {
 
 /** @param {Queue} queue */
 function change({ name, parallelism }) {
+  const patch = patcher(api, path`/queues/${name}`, { parallelism });
   /** @param {Record<string, string>} values */
-  const onSubmit = (values) => api.patch(path`/queues/${name}`, changes({ parallelism }, { parallelism: Number(values.parallelism) }));
+  const onSubmit = (values) => patch(changes({ parallelism }, { parallelism: Number(values.parallelism) }));
   return formDialog({ title: `Change ${name}`, submit: "Save", onSubmit },
     parallelismField(parallelism),
     h("p", {}, "A lower value takes effect as the active deliveries finish."));
@@ -63,15 +67,11 @@ async function togglePause({ name, paused }) {
 }
 
 /** @param {Queue} queue */
-async function remove({ name, lag }) {
-  const hasGrown = "The queue has received deliveries meanwhile. Close this dialog to see them.";
-  /** @param {Record<string, string>} values */
-  async function onSubmit(values) {
-    if ("cancel" in values && (await loadQueues()).some((queue) => queue.name === name && queue.lag > lag)) throw new Error(hasGrown);
-    return api.delete(path`/queues/${name}`, { cancel: "cancel" in values || null }).catch((error) => {
-      throw error.status === 409 ? new Error(hasGrown) : error;
-    });
-  }
+async function remove({ name }) {
+  const { matched: lag, as_of } = await api.post("/deliveries/cancel", { filter: { queue: name }, dry_run: true });
+  const onSubmit = () => api.delete(path`/queues/${name}`, lag > 0 && { cancel: true, as_of }).catch((error) => {
+    throw error.status === 409 ? new Error("The queue has received deliveries meanwhile. Close this dialog to see them.") : error;
+  });
   const deleted = await formDialog({ title: `Delete ${name}?`, submit: "Delete queue", dismiss: "Keep it", danger: true, onSubmit },
     h("p", {}, "Its finished deliveries stay. A later send or replay creates the queue again, with a parallelism of 1."),
     lag > 0 && checkbox(`Cancel its ${count(lag, "pending delivery", "pending deliveries")}`, {

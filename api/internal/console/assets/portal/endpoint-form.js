@@ -2,7 +2,7 @@
 
 import { path } from "../shared/api.js";
 import { fill, h } from "../shared/dom.js";
-import { guardEdits } from "../shared/edits.js";
+import { changes, changeSaver, guardEdits } from "../shared/edits.js";
 import { count } from "../shared/format.js";
 import { checkbox, FieldError, form, input, onlyIf, submitButton } from "../shared/form.js";
 import { navigate } from "../shared/router.js";
@@ -10,7 +10,7 @@ import { empty, pageHeader, toast } from "../shared/widgets.js";
 import { inBatches } from "./batches.js";
 import { matchingTypes, summaryOf } from "./catalog.js";
 import { api, app, isInbox, isSender, may } from "./context.js";
-import { atField, changes, changesCheck, metadataField, readNames, readStrings } from "./fields.js";
+import { atField, metadataField, readNames, readStrings } from "./fields.js";
 import { href, link } from "./links.js";
 import { loadAll } from "./paging.js";
 import { restrictionWarning } from "./restriction.js";
@@ -206,11 +206,10 @@ export function newEndpointView() {
 export async function editEndpointView({ params: { id } }) {
   const route = path`/endpoint/${id}`;
   const endpoint = await app.get(route);
-  const check = changesCheck(endpoint, () => app.get(route));
-  async function save(settings, initial) {
+  const saveChanges = changeSaver(endpoint, () => app.get(route));
+  function save(settings, initial) {
     const changed = { ...changes(initial, settings), ...(settings.trustUrl && { url: settings.url }) };
-    await check(changed);
-    return await confirmSubscription(endpoint, changed) && app.patch(route, changed);
+    return saveChanges(changed, async () => await confirmSubscription(endpoint, changed) && app.patch(route, changed));
   }
   const cancelRoute = path`/endpoints/${id}/settings`;
   return formView({ title: "Edit endpoint", submit: "Save", cancelRoute, save }, endpoint);

@@ -1,7 +1,6 @@
 // What the forms of applications, endpoints and event types have in common.
 
 import { keepDigits } from "../shared/api.js";
-import { conflictCheck } from "../shared/edits.js";
 import { FieldError, textarea } from "../shared/form.js";
 import { reasonAt, refusalOf } from "../shared/refusal.js";
 
@@ -72,33 +71,6 @@ export function metadataField(value) {
 export function readNames(text) {
   const names = text.split(/[\s,]+/).filter(Boolean);
   return names.length > 0 ? names : null;
-}
-
-/**
- * Returns the fields that differ from an object's. Sending only these keeps concurrent edits of others.
- * @param {Record<string, unknown>} old
- * @param {Record<string, unknown>} fields
- */
-export function changes(old, fields) {
-  return Object.fromEntries(Object.entries(fields)
-    .filter(([name, value]) => JSON.stringify(value) !== JSON.stringify(old[name])));
-}
-
-/**
- * Like conflictCheck, for a form that sends only its changes. Other fields may have changed meanwhile.
- * @param {Record<string, unknown>} loaded
- * @param {() => Promise<Record<string, unknown>>} read
- * @returns {(changed: Record<string, unknown>) => Promise<void>}
- */
-export function changesCheck(loaded, read) {
-  /** @type {string[]} */
-  let names;
-  const check = conflictCheck(loaded, async () =>
-    ({ ...loaded, ...Object.fromEntries(Object.entries(await read()).filter(([name]) => names.includes(name))) }));
-  return (changed) => {
-    names = Object.keys(changed);
-    return check();
-  };
 }
 
 /**

@@ -69,7 +69,7 @@ export async function messageFields(query) {
 
 /** A form that puts its fields into the URL. On a narrow screen it is folded until it is used. */
 export function filterForm(query, ...fields) {
-  const onSubmit = (values) => navigate(here({ ...values, id: values.id?.trim() }));
+  const onSubmit = (values) => navigate(here({ ...values, id: values.id?.trim(), payload: values.payload?.trim() }));
   const open = isFiltered(query) || matchMedia("(width >= 60rem)").matches;
   return h("details", { class: "filter-box", open },
     h("summary", {}, "Filters"),

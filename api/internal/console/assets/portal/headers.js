@@ -3,7 +3,7 @@
 import { path } from "../shared/api.js";
 import { formDialog } from "../shared/dialog.js";
 import { h } from "../shared/dom.js";
-import { changeDetector } from "../shared/edits.js";
+import { changeSaver } from "../shared/edits.js";
 import { input } from "../shared/form.js";
 import { reload } from "../shared/router.js";
 import { table } from "../shared/table.js";
@@ -28,15 +28,17 @@ function visibilityHint() {
 }
 
 async function edit(endpoint, old) {
-  const isUnexpected = changeDetector(old);
-  async function onSubmit({ name, value }) {
+  let name;
+  async function readTwin() {
+    const twin = (await loadHeaders(endpoint)).find((header) => header.name.toLowerCase() === name.toLowerCase());
+    return { header: twin ?? old };
+  }
+  const save = changeSaver({ header: old }, readTwin, ({ header }) => `Nothing was saved, because the endpoint already has ${header.name} with ` +
+    `${header.value === undefined ? "a hidden value" : `the value ${header.value}`}. Save again to replace that value permanently.`);
+  async function onSubmit({ name: typed, value }) {
     if (value === old?.value) return;
-    const twin = (await loadHeaders(endpoint)).find((header) => header.name.toLowerCase() === name.trim().toLowerCase());
-    if (twin && isUnexpected(twin)) {
-      throw new Error(`Nothing was saved, because the endpoint already has ${twin.name} with ` +
-        `${twin.value === undefined ? "a hidden value" : `the value ${twin.value}`}. Save again to replace that value permanently.`);
-    }
-    await app.patch(routeOf(endpoint), { headers: { [name.trim()]: value } });
+    name = typed.trim();
+    await save({ header: { name, value } }, () => app.patch(routeOf(endpoint), { headers: { [name]: value } }));
   }
   const title = old ? "Change header" : "Add header";
   const done = await formDialog({ title, submit: "Save", onSubmit },

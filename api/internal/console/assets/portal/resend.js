@@ -11,8 +11,9 @@ import { button, notice, toast } from "../shared/widgets.js";
 import { app, may } from "./context.js";
 import { href } from "./links.js";
 import { endpointName } from "./names.js";
+import { canceled } from "./status.js";
 
-/** @typedef {{route: string, since?: string, until?: string, catchUp?: boolean, asOf?: string}} Selection The request of a task. */
+/** @typedef {{route: string, since?: string, until?: string, catchUp?: boolean, status?: number, asOf?: string}} Selection The request of a task. */
 
 const minuteMs = 60_000;
 const maxRecoveryDays = 14;
@@ -21,8 +22,8 @@ const maxRecoveryDays = 14;
 const maxCountRequests = 10;
 const recountMs = 10_000;
 
-const missedText = "Messages of any age that were accepted while the endpoint was disabled, or have failed with no retry left. " +
-  "Those that were skipped or aborted on purpose are left out.";
+const missedText = "Messages that were accepted while the endpoint was disabled, or have failed with no retry left, " +
+  "or were dropped by a subscription that has been undone. Those that were canceled, skipped or aborted on purpose are left out.";
 
 const resend = (message, endpointID) => app.post(path`/msg/${message.id}/endpoint/${endpointID}/resend`);
 
@@ -62,7 +63,7 @@ const post = ({ id }, { route, ...body }, params) => app.post(path`/endpoint/${i
 /** Counts what a selection would send, up to a limit. The result's `selection` sends only those messages. */
 async function countMessages(endpoint, selection, maxRequests = maxCountRequests) {
   const sum = { count: 0, expired: 0, exact: false, selection };
-  for (let requests = 0, iterator; requests < maxRequests && !sum.exact; requests++) {
+  for (let parts = 0, iterator; parts < maxRequests && !sum.exact; parts++) {
     const page = await post(endpoint, sum.selection, { dry_run: true, iterator });
     sum.count += page.count;
     sum.expired += page.expired;
@@ -71,7 +72,8 @@ async function countMessages(endpoint, selection, maxRequests = maxCountRequests
   }
   if (selection.catchUp && !sum.exact) {
     // The count has seen only the oldest messages, and most missed ones follow the last success.
-    const since = endpoint.health.lastSuccessAt ?? endpoint.updatedAt;
+    const latest = endpoint.health.lastSuccessAt ?? endpoint.updatedAt;
+    const since = Date.parse(latest) > Date.parse(selection.since) ? latest : selection.since;
     sum.count = Math.max(sum.count, (await post(endpoint, { ...sum.selection, since }, { dry_run: true })).count);
   }
   return sum;
@@ -149,7 +151,15 @@ const choices = {
   "replay-missing": ["Missed: never sent to this endpoint",
     "Messages that were created in the period, but before the endpoint was added or while it was disabled."],
   "catch-up": ["All that has finally failed or was missed", missedText],
+  "catch-up-since": ["All that has finally failed or was missed in a period", missedText],
+  "canceled": ["Canceled", "Messages that were created in the period, and canceled by a person, a change of the endpoint, or its script."],
   "bulk-replay": ["Sent before, even if they arrived", "Messages that were created in the period."],
+};
+
+/** @type {Record<string, Selection>} The requests of the choices that are no route. */
+const requests = {
+  "catch-up-since": { route: "replay-missing", catchUp: true },
+  "canceled": { route: "bulk-replay", status: canceled },
 };
 
 /** Asks which messages to replay. It proposes what the endpoint has missed, or else what has failed since it began to fail. */
@@ -162,11 +172,11 @@ export async function replayDialog(endpoint) {
     since: failingSince || waiting > 0 ? recoveryStart(failingSince) : "24h",
   };
   const options = Object.entries(choices).map(([route, [name]]) => [route, name]);
-  const selectionOf = ({ route, ...range }) => (route === "catch-up" ? allMissed(endpoint) : { route, ...readRange(range) });
+  const selectionOf = ({ route, ...range }) => (route === "catch-up" ? allMissed(endpoint) : { route, ...requests[route], ...readRange(range) });
   return taskDialog(endpoint, { title: "Replay messages", initial, selectionOf },
     select("Which messages", { name: "route", value: initial.route, options }),
     Object.entries(choices).map(([route, [, text]]) => onlyIf((values) => values.route === route, h("small", {}, text))),
-    waiting > 0 && onlyIf(({ route }) => route === "catch-up", notice("warn",
+    waiting > 0 && onlyIf(({ route }) => route.startsWith("catch-up"), notice("warn",
       `This leaves out ${count(waiting, "waiting message")}. To retry now, choose "${choices.recover[0]}".`)),
     onlyIf(({ route }) => route !== "catch-up", rangeField("Period", initial, { required: true })));
 }
@@ -185,9 +195,11 @@ export function missedLoader() {
   let last = {};
   return async (endpoint, tasks) => {
     if (!may("CreateAttempts") || tasks.some(({ status }) => status === "running")) return null;
-    const key = JSON.stringify([endpoint.disabled, tasks[0]?.id, tasks[0]?.data.attempts?.waiting > 0]);
-    if (key !== last.key || ((endpoint.disabled || last.sum?.count > 0) && Date.now() - last.at > recountMs)) {
-      last = { key, at: Date.now(), sum: await countMissed(endpoint) };
+    const { cause, waiting } = endpoint.health;
+    const key = JSON.stringify([endpoint.updatedAt, Boolean(cause), Boolean(cause) && waiting > 0, tasks[0]?.id, tasks[0]?.data.attempts?.waiting > 0]);
+    const mayDiffer = endpoint.disabled || last.sum?.count > 0 || cause?.at !== last.failedAt;
+    if (key !== last.key || (mayDiffer && Date.now() - last.at > recountMs)) {
+      last = { key, at: Date.now(), failedAt: cause?.at, sum: await countMissed(endpoint) };
     }
     return last.sum?.count > 0 && notice("info",
       h("span", {}, h("strong", {}, amount(last.sum), last.sum.count === 1 ? " has" : " have", " not reached this endpoint."),

@@ -17,6 +17,7 @@ export const messageStatuses = {
   delivered: ["good", "Delivered"],
   pending: ["warn", "Pending"],
   failed: ["bad", "Failed"],
+  canceled: ["neutral", "Canceled"],
   skipped: ["neutral", "Not sent"],
   unmatched: ["neutral", "Matched no endpoint"],
 };
@@ -43,7 +44,7 @@ export function explainDelivery({ status, skipped, nextAttempt, waitingFor }, en
   if (skipped) return ["neutral", "Not sent", "Accepted while this endpoint was disabled"];
   if (status === succeeded) return ["good", "Delivered"];
   if (waitingFor === "order") return ["info", "Pending: in order", reasons.order];
-  if (status === canceled && !nextAttempt) return ["neutral", "Canceled", "The endpoint's script chose not to send it"];
+  if (status === canceled && !nextAttempt) return ["neutral", "Canceled", "By the sender, a change of the endpoint, or its script"];
   if (!nextAttempt) return ["bad", "Failed", "No retry is planned"];
   const isHeld = waitingFor === "breaker" && !endpoint.disabled && new Date(nextAttempt) <= Date.now(); // "is due" would mislead
   return [
@@ -62,7 +63,7 @@ export function deliveryStatus(delivery, endpoint) {
 /** Shows the status of a message that was read with with_status. */
 export function messageStatus({ delivery }, { withWait = true } = {}) {
   const { status, counts, nextAttemptAt, waitingFor } = delivery;
-  const words = { delivered: "delivered", pending: "pending", failed: "failed", skipped: "not\u00a0sent" };
+  const words = { delivered: "delivered", pending: "pending", failed: "failed", canceled: "canceled", skipped: "not\u00a0sent" };
   const parts = Object.entries(words).filter(([name]) => counts[name] > 0);
   return [
     badge(...messageStatuses[status]),

@@ -44,8 +44,8 @@ export async function confirmSubscription(endpoint, changed) {
   if (isExact && dropped === 0) return true;
   const amount = dropped > 0 ? `${isExact ? "" : "At least "}${count(dropped, "waiting message")} will` : "Some of the waiting messages may";
   return formDialog({ title: "Drop waiting messages?", submit: "Save and drop", danger: true, onSubmit: () => true },
-    h("p", {}, h("strong", {}, `${amount} fail without being sent`), ", because the endpoint will not receive their event type or channel. ",
-      "They can be replayed afterwards."));
+    h("p", {}, h("strong", {}, `${amount} be canceled`), ", because the endpoint will not receive their event type or channel. ",
+      "If you undo the change, a replay of what it missed sends them."));
 }
 
 /**

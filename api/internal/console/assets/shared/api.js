@@ -12,6 +12,11 @@ export class APIError extends Error {
     this.body = body;
     this.retryAfterMs = retryAfterMs;
   }
+
+  /** Whether the request may have taken effect all the same. */
+  get isInDoubt() {
+    return this.status === 0 || this.status >= 500;
+  }
 }
 
 /** Returns "?a=1&b=2", or "". Empty values are left out, and an array repeats its name. */
@@ -74,13 +79,17 @@ function idempotencyKey(request) {
   return openKeys.get(request);
 }
 
+/** @type {Set<string>} The changes whose last try may have taken effect, by their method, URL and body. */
+const inDoubt = new Set();
+
 const maxRetries = 2;
 const maxRetryAfterMs = 5000;
 
 /**
  * Returns a client whose methods resolve to the response's JSON, or throw an APIError. It repeats
  * a read that gets a 429 with a short Retry-After. A body that is a string is sent as it is. A POST
- * has an Idempotency-Key, so the user can repeat it after a lost response.
+ * has an Idempotency-Key, and the repeat of a DELETE may find nothing, so the user can repeat
+ * each after a lost response.
  * @param {object} options
  * @param {string} options.base The prefix of every path, after root.
  * @param {Record<string, string>} options.headers
@@ -92,10 +101,13 @@ const maxRetryAfterMs = 5000;
  */
 export function createClient(options) {
   const { base, headers, fallbackHeaders, query, onUnauthorized, reviver } = options;
-  async function request(method, route, params, body) {
+  function describe(method, route, params, body) {
     const url = location.origin + root + base + route + queryString({ ...query?.(), ...params });
     const json = typeof body === "string" ? body : body && JSON.stringify(body);
-    const identity = `${method} ${url} ${json}`;
+    return { url, json, identity: `${method} ${url} ${json}` };
+  }
+  async function request(method, route, params, body) {
+    const { url, json, identity } = describe(method, route, params, body);
     const common = {
       ...(body && { "Content-Type": "application/json" }),
       ...(method === "POST" && { "Idempotency-Key": idempotencyKey(identity) }),
@@ -141,11 +153,24 @@ export function createClient(options) {
       }
     }
   }
+  async function change(method, route, params, body) {
+    const { identity } = describe(method, route, params, body);
+    const isRepeat = inDoubt.delete(identity);
+    try {
+      return await request(method, route, params, body);
+    } catch (error) {
+      if (isRepeat && method === "DELETE" && error.status === 404) return null;
+      if (error.isInDoubt) inDoubt.add(identity);
+      throw error;
+    }
+  }
   return {
     get,
-    delete: (route, params) => request("DELETE", route, params),
-    post: (route, body, params) => request("POST", route, params, body),
-    put: (route, body, params) => request("PUT", route, params, body),
-    patch: (route, body, params) => request("PATCH", route, params, body),
+    delete: (route, params) => change("DELETE", route, params),
+    post: (route, body, params) => change("POST", route, params, body),
+    put: (route, body, params) => change("PUT", route, params, body),
+    patch: (route, body, params) => change("PATCH", route, params, body),
+    /** Reports whether a request with a body may have taken effect already, so that what it creates is its own. */
+    isRepeat: (method, route, body) => inDoubt.has(describe(method, route, undefined, body).identity),
   };
 }

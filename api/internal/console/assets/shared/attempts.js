@@ -3,7 +3,7 @@
 import { bodyView, readBody } from "./body.js";
 import { remedies, resultName, splitError } from "./causes.js";
 import { h } from "./dom.js";
-import { duration } from "./format.js";
+import { duration, sentence } from "./format.js";
 import { time } from "./time.js";
 import { timingView } from "./timing.js";
 import { badge, codeBlock, notice } from "./widgets.js";
@@ -17,7 +17,7 @@ import { badge, codeBlock, notice } from "./widgets.js";
  * @property {boolean} [open] Whether it is unfolded at first.
  * @property {boolean} manual
  * @property {boolean} delivered
- * @property {boolean} [canceled] By the endpoint's script, which is no failure.
+ * @property {boolean} [canceled] By a person or the endpoint's script, which is no failure.
  * @property {boolean} sent False if it ended before a request was tried.
  * @property {string} at
  * @property {Child} request
@@ -73,7 +73,9 @@ function responsePane(attempt) {
   const { error, status, headers, body } = attempt;
   const { cause, message } = splitError(error);
   if (attempt.canceled) {
-    return pane("Response", h("p", {}, "The endpoint's script canceled this request, so nothing was sent. No retry follows."));
+    return pane("Response", h("p", {}, message.includes("transformation")
+      ? "The endpoint's script canceled this request, so nothing was sent."
+      : sentence(message), " No retry follows."));
   }
   if (!status) {
     const title = attempt.timing?.firstByteMs ? "Incomplete response" : "No response";

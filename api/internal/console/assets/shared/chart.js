@@ -39,7 +39,7 @@ function axisLabels(buckets) {
 }
 
 /**
- * Returns the buckets from the first one with data on. If those are few, empty future ones follow.
+ * Returns the buckets from the first one with data on. If those are few, empty earlier ones precede them.
  * @param {Bucket[]} buckets
  * @param {Series[]} series
  * @param {number} lengthMs Of a bucket.
@@ -48,7 +48,7 @@ function fromFirstData(buckets, series, lengthMs) {
   const first = buckets.findIndex((bucket) => series.some(({ field }) => bucket[field] > 0));
   const shown = buckets.slice(Math.max(first, 0));
   while (shown.length < minColumns) {
-    shown.push({ start: new Date(Date.parse(shown[0].start) + shown.length * lengthMs).toISOString() });
+    shown.unshift({ start: new Date(Date.parse(shown[0].start) - lengthMs).toISOString() });
   }
   return shown;
 }

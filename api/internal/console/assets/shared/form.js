@@ -1,7 +1,9 @@
 // Forms and their labelled fields.
 
+import { APIError } from "./api.js";
 import { fill, h, uniqueID } from "./dom.js";
 import { reasonAt, refusalOf } from "./refusal.js";
+import { localTime } from "./time.js";
 import { notice } from "./widgets.js";
 
 function labelled(label, control, hint, className = "field") {
@@ -98,10 +100,22 @@ function controlOf(element, name) {
 /** Turns the server's refusal of a value into a FieldError, if the form has that field or the one that holds it. */
 function placeRefusal(element, error) {
   const refusal = refusalOf(error);
-  if (!refusal) return error;
+  if (!refusal) return error instanceof APIError ? new Error(inFormsWords(element, error.message)) : error;
   const { name } = refusal;
   const field = [name, name.replace(/^delivery\./, ""), name.split(".")[0]].find((candidate) => controlOf(element, candidate));
-  return field ? new FieldError(field, reasonAt(field, refusal)) : error;
+  return field ? new FieldError(field, inFormsWords(element, reasonAt(field, refusal))) : new Error(inFormsWords(element, error.message));
+}
+
+/** Matches a text in quotes, a time in UTC, or a name of several words from either API. */
+const serverWords = /"[^"]*"|\d{4}-\d\d-\d\dT[\d:.]+Z|\b[a-z]+(?:_[a-z]+|[A-Z][a-z]+)+\b/g;
+
+/** Rewords a refusal with the form's labels and the viewer's time zone. What the user has typed stays. */
+function inFormsWords(element, text) {
+  return text.replace(serverWords, (word) => {
+    if (/^\d/.test(word)) return localTime(word);
+    const label = controlOf(element, word)?.labels[0]?.textContent;
+    return label ? `“${label}”` : word;
+  });
 }
 
 /** Shows an error below the control of a field. An empty message removes it. */

@@ -18,6 +18,7 @@ import { number } from "./format.js";
  * @returns {[import("./widgets.js").Tone, string]}
  */
 export function replayOutcome(attempts, replayed) {
+  if (!attempts && replayed > 0) return ["neutral", "Result not known"]; // as after a restart
   if (attempts?.failed) return attempts.delivered + attempts.waiting > 0 ? ["warn", "Partly failed"] : ["bad", "Failed"];
   if (attempts?.waiting) return ["info", "Sending"];
   // The server also follows a message that the replay has skipped because it was on its way.

@@ -81,16 +81,18 @@ export function chartTable({ buckets, bucket_seconds: seconds, counted_since: si
     }));
 }
 
+/** What the figure of failed deliveries counts. */
+export const failedNote = "rejected or given up, and not replayed";
+
 /** @param {Stats} stats */
 function receiverFigures(stats) {
   const { totals, buckets, bucket_seconds: seconds } = stats;
-  const attempts = totals.delivered + totals.failed_attempts;
-  if (attempts + totals.accepted + totals.failed === 0) return h("p", { class: "muted" }, "No deliveries were counted.");
+  if (totals.attempts + totals.accepted + totals.failed === 0) return h("p", { class: "muted" }, "No deliveries were counted.");
   return [
     figures([
-      { label: "Succeeded", value: percent(attempts ? totals.delivered / attempts : null), note: `of the attempts; ${number(totals.failed_attempts)} failed` },
+      { label: "Succeeded", value: percent(totals.success_rate), note: `of the attempts; ${number(totals.failed_attempts)} failed` },
       { label: "Delivered", value: total(totals.delivered), note: `${number(totals.accepted)} accepted` },
-      { label: "Failed", value: total(totals.failed), note: "rejected or given up" },
+      { label: "Failed", value: total(totals.failed), note: failedNote },
       latencyFigure(totals),
     ]),
     barChart(`Deliveries per ${units[seconds]}`, buckets, deliverySeries, seconds * 1000),

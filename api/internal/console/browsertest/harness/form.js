@@ -9,14 +9,14 @@ export function faultAt(scope, label, text) {
 }
 
 /**
- * Lets the page's next POST reach the server, and cuts off its response.
+ * Lets the page's next change reach the server, and cuts off its response.
  * @param {import("playwright-core").Page} page
  * @param {string | RegExp} url
  */
 export async function loseResponse(page, url) {
   /** @param {import("playwright-core").Route} route */
   async function lose(route) {
-    if (route.request().method() !== "POST") return route.fallback();
+    if (route.request().method() === "GET") return route.fallback();
     await route.fetch();
     await route.abort();
     await page.unroute(url, lose);

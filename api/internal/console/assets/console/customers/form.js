@@ -1,9 +1,10 @@
 // Creates, changes and deletes a customer.
 
-import { changes, metadataField, readStrings } from "../../portal/fields.js";
+import { metadataField, readStrings } from "../../portal/fields.js";
 import { path } from "../../shared/api.js";
 import { formDialog } from "../../shared/dialog.js";
 import { h } from "../../shared/dom.js";
+import { changes, patcher } from "../../shared/edits.js";
 import { input } from "../../shared/form.js";
 import { navigate } from "../../shared/router.js";
 import { toast } from "../../shared/widgets.js";
@@ -51,10 +52,11 @@ export async function createCustomer() {
 
 /** @param {Customer} customer */
 export async function editCustomer(customer) {
+  const patch = patcher(fanOut, path`/app/${customer.id}`, customer);
   const saved = await customerDialog({
     title: "Edit the application",
     submit: "Save",
-    save: (fields) => fanOut.patch(path`/app/${customer.id}`, changes(customer, fields)),
+    save: (fields) => patch(changes(customer, fields)),
   }, customer);
   if (!saved) return;
   await navigate(href(path`/apps/${customer.id}/details`), { replace: true }); // the URL may have the old uid

@@ -1,10 +1,10 @@
 // Creates, changes and archives an event type.
 
-import { atField, changes, jsonField, readJSON, readNames } from "../../portal/fields.js";
+import { atField, jsonField, readJSON, readNames } from "../../portal/fields.js";
 import { path } from "../../shared/api.js";
 import { formDialog } from "../../shared/dialog.js";
 import { h } from "../../shared/dom.js";
-import { conflictCheck } from "../../shared/edits.js";
+import { changes, patcher } from "../../shared/edits.js";
 import { checkbox, FieldError, input, textarea } from "../../shared/form.js";
 import { count } from "../../shared/format.js";
 import { refusalOf } from "../../shared/refusal.js";
@@ -133,14 +133,9 @@ export async function createEventType() {
 
 /** @param {EventType} type */
 export async function editEventType(type) {
-  const route = path`/event-type/${type.name}`;
-  const checkSchemas = conflictCheck(type.schemas, async () => (await fanOut.get(route)).schemas);
+  const patch = patcher(fanOut, path`/event-type/${type.name}`, type);
   /** @param {Record<string, unknown>} fields */
-  async function save(fields) {
-    const changed = changes(type, fields);
-    if ("schemas" in changed) await checkSchemas(); // the API replaces all versions together
-    return fanOut.patch(route, changed);
-  }
+  const save = (fields) => patch(changes(type, fields));
   const saved = await typeDialog({ title: `Edit ${type.name}`, submit: "Save", save }, type);
   if (!saved) return;
   await reload();

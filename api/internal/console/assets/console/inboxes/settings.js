@@ -6,7 +6,7 @@ import { gracePeriods } from "../../portal/secret.js";
 import { path } from "../../shared/api.js";
 import { formDialog } from "../../shared/dialog.js";
 import { h } from "../../shared/dom.js";
-import { conflictCheck } from "../../shared/edits.js";
+import { patcher } from "../../shared/edits.js";
 import { select } from "../../shared/form.js";
 import { navigate } from "../../shared/router.js";
 import { time } from "../../shared/time.js";
@@ -65,9 +65,9 @@ export function secretCard(inbox, provider) {
 
 /** @param {Inbox} inbox */
 function rulesDialog(inbox) {
-  const check = conflictCheck(inbox.rules, async () => (await fanOut.get(path`/inbox/${inbox.id}`)).rules);
+  const save = patcher(fanOut, path`/inbox/${inbox.id}`, inbox);
   /** @param {Record<string, string>} values */
-  const onSubmit = (values) => check().then(() => change(inbox, { rules: readRules(values) }));
+  const onSubmit = (values) => save({ rules: readRules(values) });
   return formDialog({ title: "Edit the rules", submit: "Save", onSubmit },
     h("p", {}, "Choosing another check deletes the inbox's secret."), ruleFields(inbox.rules));
 }

@@ -6,7 +6,7 @@
 import { jsonField, readObject } from "../../portal/fields.js";
 import { path } from "../../shared/api.js";
 import { h } from "../../shared/dom.js";
-import { guardEdits } from "../../shared/edits.js";
+import { changes, changeSaver, guardEdits } from "../../shared/edits.js";
 import { checkbox, FieldError, form, input, select, submitButton, textarea } from "../../shared/form.js";
 import { refusalOf } from "../../shared/refusal.js";
 import { navigate } from "../../shared/router.js";
@@ -136,29 +136,45 @@ async function create(values) {
   const existing = await api.get(route).catch((error) => {
     if (error.status !== 404) throw error;
   });
-  if (existing) throw new FieldError("id", "A schedule with this ID exists already."); // PUT would replace it
+  if (existing && !api.isRepeat("PUT", route, request)) throw new FieldError("id", "A schedule with this ID exists already."); // PUT would replace it
   return api.put(route, request);
 }
 
 /**
- * Saves only what was edited, which keeps hidden values and the concurrent changes of others.
- * @param {Schedule} schedule
- * @param {Values} values
- * @param {Values} initial
+ * Returns the members of an object, and those of the objects in it, by their paths.
+ * @param {Record<string, any>} object
+ * @returns {Record<string, unknown>}
  */
-async function change({ id }, values, initial) {
-  /** @param {string[]} names */
-  const edited = (...names) => names.some((name) => values[name] !== initial[name]);
-  const { description, cron, timezone, skip_if_pending } = readSettings(values);
-  const send = edited(...sendNames, "timeout", "options") &&
-    withRealURLs(applyEdits((await loadSchedule(id)).send, readSend(initial), readSend(values)));
-  return api.patch(path`/schedules/${id}`, {
-    ...(edited("description") && { description }),
-    ...(edited("cron") && { cron }),
-    ...(edited("timezone", ...(/TZ=/i.test(initial.cron) ? ["cron"] : [])) && { timezone }), // the old cron may have named the zone
-    ...(edited("skip_if_pending") && { skip_if_pending }),
-    ...(send && { send }),
-  });
+function flatten(object, prefix = "") {
+  return Object.assign({}, ...Object.entries(object).map(([name, value]) =>
+    (value?.constructor === Object ? flatten(value, `${prefix}${name}.`) : { [prefix + name]: value })));
+}
+
+/**
+ * Returns the function that saves only what was edited, which keeps hidden values and the concurrent changes of others.
+ * @param {Schedule} schedule
+ * @returns {(values: Values, initial: Values) => Promise<Schedule>}
+ */
+function scheduleSaver(schedule) {
+  let current = schedule;
+  const save = changeSaver(flatten(schedule), async () => flatten(current = await loadSchedule(schedule.id)));
+  return async (values, initial) => {
+    /** @param {string[]} names */
+    const edited = (...names) => names.some((name) => values[name] !== initial[name]);
+    const { description, cron, timezone, skip_if_pending } = readSettings(values);
+    const settings = {
+      ...(edited("description") && { description }),
+      ...(edited("cron") && { cron }),
+      ...(edited("timezone", ...(/TZ=/i.test(initial.cron) ? ["cron"] : [])) && { timezone }), // the old cron may have named the zone
+      ...(edited("skip_if_pending") && { skip_if_pending }),
+    };
+    const editsSend = edited(...sendNames, "timeout", "options");
+    const [before, after] = editsSend ? [readSend(initial), readSend(values)] : [{}, {}];
+    const removed = Object.fromEntries(Object.keys(flatten({ send: before })).map((name) => [name, undefined]));
+    const changed = { ...settings, ...changes(flatten({ send: before }), { ...removed, ...flatten({ send: after }) }) };
+    return save(changed, () => api.patch(path`/schedules/${schedule.id}`,
+      { ...settings, ...(editsSend && { send: withRealURLs(applyEdits(current.send, before, after)) }) }));
+  };
 }
 
 /**
@@ -178,9 +194,10 @@ async function scheduleForm(schedule) {
   const header = pageHeader(schedule ? "Edit the schedule" : "Create a schedule", { back });
   if (!may("full")) return [header, empty("Your key cannot change schedules", "That needs the scope full.")];
 
+  const save = schedule ? scheduleSaver(schedule) : create;
   /** @param {Values} values */
   async function onSubmit(values) {
-    const saved = await (schedule ? change(schedule, values, initial) : create(values)).catch(withFields);
+    const saved = await save(values, initial).catch(withFields);
     await navigate(href(path`/schedules/${saved.id}`), { replace: true });
     toastSaved("The schedule is saved.", saved);
   }

@@ -5,7 +5,7 @@ import { readTLS, tlsFields } from "../../portal/advanced/tls.js";
 import { atField, readNames } from "../../portal/fields.js";
 import { path } from "../../shared/api.js";
 import { h } from "../../shared/dom.js";
-import { conflictCheck, guardEdits } from "../../shared/edits.js";
+import { guardEdits, replacementSaver } from "../../shared/edits.js";
 import { checkbox, FieldError, form, input, onlyIf, submitButton } from "../../shared/form.js";
 import { navigate } from "../../shared/router.js";
 import { card, empty, pageHeader, toast } from "../../shared/widgets.js";
@@ -18,11 +18,15 @@ import { credentialsRoute, loadCredential } from "./credentials.js";
  * A PUT would replace a credential of the same name.
  * @param {string} name
  */
-async function refuseExisting(name) {
+function checkName(name) {
   if (!/^[A-Za-z0-9][\w.-]{0,63}$/.test(name)) {
     throw new FieldError("name", "Use up to 64 letters, digits, hyphens, underscores and periods, and start with a letter or digit.");
   }
-  const existing = await api.get(path`/credentials/${name}`).catch((error) => {
+}
+
+/** @param {string} route */
+async function refuseExisting(route) {
+  const existing = await api.get(route).catch((error) => {
     if (error.status !== 404) throw error;
   });
   if (existing) throw new FieldError("name", "A credential with this name exists already.");
@@ -37,16 +41,19 @@ function credentialForm(old) {
     back, description: old && "Every change needs its secrets again. Pending deliveries use the new ones from their next attempt.",
   });
   if (!may("full")) return [header, empty("Your key cannot change credentials", "That needs the scope full.")];
-  const check = old && conflictCheck(old, () => loadCredential(old.name));
+  const replace = old && replacementSaver(old, () => loadCredential(old.name));
 
   /** @param {Values} values */
   async function onSubmit(values) {
     const name = old?.name ?? values.name.trim();
-    if (!old) await refuseExisting(name);
+    const route = path`/credentials/${name}`;
+    if (!old) checkName(name);
     const [oauth, mtls] = ["with_oauth" in values ? readOAuth(values) : undefined, readTLS(values)];
     if (!oauth && !mtls) throw new FieldError("with_oauth", "Choose OAuth2, a client certificate or a CA.");
-    await check?.();
-    await api.put(path`/credentials/${name}`, { origins: readNames(values.origins), oauth, mtls })
+    const credential = { origins: readNames(values.origins), oauth, mtls };
+    if (!old && !api.isRepeat("PUT", route, credential)) await refuseExisting(route);
+    const send = () => api.put(route, credential);
+    await (replace ? replace(send) : send())
       .catch(atField((field) => (field === "target" ? "oauth.token_url" : field in values ? field : undefined)));
     await navigate(href(credentialsRoute + path`/${name}`), { replace: true });
     toast("The credential is saved.");

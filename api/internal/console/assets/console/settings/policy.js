@@ -1,8 +1,9 @@
 // The retry policy that an account's sends start from.
 
-import { changes, readNames } from "../../portal/fields.js";
+import { readNames } from "../../portal/fields.js";
 import { formDialog } from "../../shared/dialog.js";
 import { h } from "../../shared/dom.js";
+import { changes, patcher } from "../../shared/edits.js";
 import { checkbox, FieldError, input, select } from "../../shared/form.js";
 import { duration } from "../../shared/format.js";
 import { reload } from "../../shared/router.js";
@@ -70,11 +71,12 @@ function editDialog(policy) {
   // Saving the server's attempts or timeout would name them, so their fields are empty.
   const attempts = policy.attempts_source === "server" ? undefined : policy.max_attempts;
   const timeout = policy.timeout_source === "server" ? undefined : policy.timeout_ms;
+  const patch = patcher(api, route, policy);
   /** @param {Record<string, string>} values */
   function onSubmit(values) {
     const changed = changes({ timeout_source: "account", ...policy, max_attempts: attempts, timeout_ms: timeout }, readPolicy(values));
     if (Object.keys(changed).length === 0) throw new Error("Nothing is changed yet.");
-    return api.patch(route, changed);
+    return patch(changed);
   }
   /** @type {(label: string, name: "base_delay_ms" | "max_delay_ms", min: number, max: number) => HTMLElement} */
   const seconds = (label, name, min, max) =>

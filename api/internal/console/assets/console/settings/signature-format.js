@@ -3,7 +3,7 @@
 import { secretField } from "../../portal/advanced/oauth.js";
 import { removeButton } from "../../portal/advanced/setting.js";
 import { h } from "../../shared/dom.js";
-import { conflictCheck, guardEdits } from "../../shared/edits.js";
+import { guardEdits, replacementSaver } from "../../shared/edits.js";
 import { form, input, onlyIf, select, submitButton } from "../../shared/form.js";
 import { navigate } from "../../shared/router.js";
 import { time } from "../../shared/time.js";
@@ -131,12 +131,11 @@ export async function formatView() {
   const header = pageHeader("Signature format", { back, description: "It applies to all endpoints and signed sends, from their next attempt." });
   if (!may("full")) return [header, empty("Your key cannot change the signature format", "That needs the scope full.")];
   const old = await loadFormat();
-  const check = conflictCheck(old, loadFormat);
+  const replace = replacementSaver(old, loadFormat);
 
   /** @param {Values} values */
   async function onSubmit(values) {
-    await check();
-    await api.put(route, readFormat(values));
+    await replace(() => api.put(route, readFormat(values)));
     await navigate(back.href, { replace: true });
     toast("The signature format is saved.");
   }

@@ -2,7 +2,7 @@
 
 import { formDialog } from "../../shared/dialog.js";
 import { h } from "../../shared/dom.js";
-import { conflictCheck } from "../../shared/edits.js";
+import { replacementSaver } from "../../shared/edits.js";
 import { FieldError, input } from "../../shared/form.js";
 import { button, card, facts } from "../../shared/widgets.js";
 import { app, isSender, may } from "../context.js";
@@ -62,8 +62,8 @@ const loadConfig = async (route) => (await app.get(`${route}-config`)).config;
  * @param {...import("../../shared/dom.js").Child} fields
  */
 function replaceDialog({ title, route, config, onSubmit }, ...fields) {
-  const check = conflictCheck(config, () => loadConfig(route));
-  return formDialog({ title, submit: "Save", onSubmit: (values) => check().then(() => onSubmit(values)) }, fields);
+  const replace = replacementSaver(config, () => loadConfig(route));
+  return formDialog({ title, submit: "Save", onSubmit: (values) => replace(async () => onSubmit(values)) }, fields);
 }
 
 /** @param {Endpoint} endpoint */

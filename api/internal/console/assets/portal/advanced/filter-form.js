@@ -4,7 +4,7 @@ import { path } from "../../shared/api.js";
 import { warningNotices } from "../../shared/attempts.js";
 import { indentJSON } from "../../shared/body.js";
 import { fill, h } from "../../shared/dom.js";
-import { conflictCheck, guardEdits } from "../../shared/edits.js";
+import { guardEdits, replacementSaver } from "../../shared/edits.js";
 import { checkbox, FieldError, form, input, markField, onlyIf, select, submitButton, textarea } from "../../shared/form.js";
 import { button, card, notice } from "../../shared/widgets.js";
 import { app, may } from "../context.js";
@@ -153,7 +153,7 @@ export async function filterView({ params, query }) {
   const [{ filter }, sample] = await Promise.all([app.get(route), sampleFields(endpoint, query.msg)]);
   const result = h("div", { role: "status" });
   const clear = () => fill(result);
-  const check = conflictCheck(filter, async () => (await app.get(route)).filter);
+  const replace = replacementSaver(filter, async () => (await app.get(route)).filter);
 
   /** @param {Values} values */
   async function onSubmit(values) {
@@ -161,8 +161,7 @@ export async function filterView({ params, query }) {
     const text = readFilter(values);
     const literal = String("literal" in values);
     if (!values.try) {
-      await check();
-      await app.put(route, `{"filter":${text},"literal":${literal}}`);
+      await replace(() => app.put(route, `{"filter":${text},"literal":${literal}}`));
       return leaveEditor(endpoint, text === "null" ? "The endpoint has no filter." : "The filter is saved.");
     }
     const verdict = await withSample(`${route}/simulate`, values, { filter: text, literal });

@@ -4,7 +4,7 @@ import { path } from "../../shared/api.js";
 import { causes, splitError } from "../../shared/causes.js";
 import { formDialog } from "../../shared/dialog.js";
 import { h } from "../../shared/dom.js";
-import { conflictCheck } from "../../shared/edits.js";
+import { replacementSaver } from "../../shared/edits.js";
 import { checkbox, onlyIf, select } from "../../shared/form.js";
 import { count } from "../../shared/format.js";
 import { live } from "../../shared/live.js";
@@ -44,11 +44,10 @@ export const loadOrder = (endpoint) => app.get(routeOf(endpoint, "order"));
 function edit(endpoint, order) {
   /** @param {Order} current */
   const settingOf = ({ ordered, onFailure }) => [ordered, onFailure];
-  const check = conflictCheck(settingOf(order), () => loadOrder(endpoint).then(settingOf));
+  const replace = replacementSaver(settingOf(order), () => loadOrder(endpoint).then(settingOf));
   /** @param {Record<string, string>} values */
   async function onSubmit({ ordered, onFailure }) {
-    await check();
-    await app.put(routeOf(endpoint, "order"), { ordered: Boolean(ordered), onFailure });
+    await replace(() => app.put(routeOf(endpoint, "order"), { ordered: Boolean(ordered), onFailure }));
   }
   return afterDialog(formDialog({ title: "Ordered delivery", submit: "Save", onSubmit },
     checkbox("Send one message at a time, in order", {

@@ -3,7 +3,7 @@
 import { APIError, path } from "../../shared/api.js";
 import { formDialog } from "../../shared/dialog.js";
 import { fill, h } from "../../shared/dom.js";
-import { conflictCheck, guardEdits } from "../../shared/edits.js";
+import { guardEdits, replacementSaver } from "../../shared/edits.js";
 import { checkbox, FieldError, form, markField, submitButton, textarea } from "../../shared/form.js";
 import { button, card, empty, notice } from "../../shared/widgets.js";
 import { app, isSender, may } from "../context.js";
@@ -68,7 +68,7 @@ export async function transformationView({ params, query }) {
   });
   const editor = /** @type {HTMLTextAreaElement} */ (codeField.querySelector("textarea"));
   const shownCode = editor.value; // a text area changes line ends, which is no edit
-  const check = conflictCheck(script, () => app.get(route));
+  const replace = replacementSaver(script, () => app.get(route));
   const markLine = numberLines(editor);
   const result = h("div", { class: "stack", role: "status" });
   const outdated = h("p", { class: "muted", hidden: true }, "This preview is from before your last change.");
@@ -92,12 +92,13 @@ export async function transformationView({ params, query }) {
   /** @param {Values} values */
   async function save(values) {
     const { code, variables } = readScript(values);
-    await check(); // code and variables are saved together, because saving decides their author
-    await app.patch(route, { code: code === shownCode ? script.code ?? code : code, variables, enabled: "enabled" in values }).catch((error) => {
+    // Code and variables are saved together, because saving decides their author.
+    const fields = { code: code === shownCode ? script.code ?? code : code, variables, enabled: "enabled" in values };
+    await replace(() => app.patch(route, fields).catch((error) => {
       markLine(errorLine(error.message));
       selectLine(editor, error.message);
       throw error;
-    });
+    }));
     await leaveEditor(endpoint, "The script is saved.");
   }
 
