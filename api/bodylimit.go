@@ -31,8 +31,8 @@ const (
 // of memory by sending only headers, and one account Connections * BatchBytes.
 //
 // This hook cannot respond. To refuse a request, it sets a limit that the body exceeds and keeps
-// the error for serveError. A chunked body that is not small reserves its route's maximum until it has
-// been read, or is limited to conns.SmallBodyBytes if that fails.
+// the error for serveError. A chunked body that cannot be read ahead reserves its route's maximum until it
+// has been read, or is limited to conns.SmallBodyBytes if that fails.
 func (cs *connServer) limitBody(h *fasthttp.RequestHeader) fasthttp.RequestConfig {
 	cs.removeSubPath(h)
 	head, n := &cs.head, h.ContentLength()
@@ -49,6 +49,14 @@ func (cs *connServer) limitBody(h *fasthttp.RequestHeader) fasthttp.RequestConfi
 	if n == chunked {
 		n = limit.MaxBytes
 	}
+	isSmall := false
+	if head.declared == chunked && err == nil && n > 0 && cs.conn.Refusal() == nil && len(h.Peek(fasthttp.HeaderExpect)) == 0 {
+		defer cs.conn.EndReadAhead()
+		if size, isWhole := cs.conn.ReadAhead(limit.Payer, len(h.RawHeaders())); isWhole {
+			n, isSmall = min(n, max(size, conns.SmallBodyBytes)), size <= conns.SmallBodyBytes
+			limit.MaxBytes = n
+		}
+	}
 	switch {
 	case err != nil:
 		if head.refusal = cs.env.Problem(err); head.refusal.Cause != nil {
@@ -59,9 +67,8 @@ func (cs *connServer) limitBody(h *fasthttp.RequestHeader) fasthttp.RequestConfi
 		head.limit = limit
 	case cs.conn.Refusal() != nil:
 		head.refusal = cs.conn.Refusal()
-	case head.declared == chunked && len(h.Peek(fasthttp.HeaderExpect)) == 0 && cs.conn.ReadAhead(limit.Payer, len(h.RawHeaders())):
+	case isSmall:
 		head.limit = limit
-		head.limit.MaxBytes = min(limit.MaxBytes, conns.SmallBodyBytes)
 	case !cs.conn.ReserveBody(limit.Payer, int64(n)):
 		head.refusal, head.limit.Payer = cs.bodiesFull(limit.Payer), limit.Payer
 	default:

@@ -55,7 +55,7 @@ type matrixMarker struct {
 	spellings []string // as it is, and in base64
 }
 
-// A matrixNetwork replaces the transport. Every receiver responds with the status 410 and its body,
+// A matrixNetwork replaces the transport. Every receiver responds with the status 410, its body and the path,
 // except on the host of operational webhooks and events.
 type matrixNetwork struct {
 	bodies, challenges sync.Map // by host; of TXT values
@@ -67,7 +67,7 @@ func (n *matrixNetwork) Do(req *transport.Request, res *transport.Result) {
 	*res = transport.Result{Started: time.Now(), Connected: true, Status: http.StatusOK, Outcome: transport.Delivered}
 	if body, ok := n.bodies.Load(req.Host); ok {
 		res.Status, res.Outcome, res.Code, res.Detail = http.StatusGone, transport.Rejected, transport.CodeHTTPStatus, "410 Gone"
-		res.Body, res.Headers = []byte(body.(string)), []byte("X-Reason: "+body.(string)+"\n")
+		res.Body, res.Headers = []byte(body.(string)+" "+req.URI), []byte("X-Reason: "+body.(string)+"\nLocation: "+req.URI+"\n")
 		if req.NeverReject {
 			res.Outcome = transport.Failed
 		}
@@ -145,19 +145,20 @@ func (w *matrixWorld) addAccount() *tenant {
 	w.call(caller{token: a.key}, "POST", "/v1/queues", `{"name":"`+a.ids["{queue}"]+`"}`).want(201)
 	w.plant(a, "account-secrets", "a signing key of /v2", w.post(a.key, "/v2/keys/rotate", "")["next"])
 	a.ids["{credential}"] = mark("account", "a credential's name")
-	w.call(caller{token: a.key}, "PUT", "/v1/credentials/"+a.ids["{credential}"], `{"origins":["https://`+quietHost+`"],"oauth":`+w.oauthClient(a)+`}`).want(201)
+	w.call(caller{token: a.key}, "PUT", "/v1/credentials/"+a.ids["{credential}"], `{"origins":["https://`+quietHost+`"],"oauth":`+w.oauthClient(a, "account-secrets")+`}`).want(201)
 	w.call(caller{token: a.key}, "PUT", "/v1/signature-format", `{"preset":"stripe","secret":"`+mark("nothing", "a format's secret")+`"}`).want(200)
 	a.ids["{group}"] = "grp_" + rand.Text()
 	w.post(a.key, "/v2/topics/"+a.ids["{group}"]+"/endpoints",
-		`{"endpoints":[{"url":"https://user:`+mark("nothing", "the password in a URL group")+`@`+quietHost+`/`+mark("account", "a path in a URL group")+`"}]}`)
+		`{"endpoints":[{"url":"https://user:`+mark("nothing", "the password in a URL group")+`@`+quietHost+`/`+mark("account-secrets", "a path in a URL group")+`"}]}`)
 
 	a.ids["{domain}"] = strings.ToLower(rand.Text()) + ".example.com"
 	domain := w.call(caller{token: a.key}, "POST", "/v1/domains", `{"domain":"`+a.ids["{domain}"]+`"}`).want(201)
 	w.network.challenges.Store(domain["record"].(map[string]any)["value"], true)
 
 	host := w.addReceiver(a, "account-payloads")
-	send := `{"target":"https://user:` + mark("nothing", "the password in a send's URL") + `@` + host + `/` + mark("account", "a send's path") +
-		`","body":"` + mark("account-payloads", "a send's body") + `","headers":{"X-Tenant":"` + mark("account-secrets", "a send's header") +
+	secretPath := "/" + mark("account-secrets", "a send's path")
+	send := `{"target":"https://user:` + mark("nothing", "the password in a send's URL") + `@` + host + secretPath + `?code=` + mark("account-secrets", "a send's query") +
+		`","callback":{"target":"https://` + quietHost + `/` + mark("account-secrets", "a callback's path") + `"},"body":"` + mark("account-payloads", "a send's body") + `","headers":{"X-Tenant":"` + mark("account-secrets", "a send's header") +
 		`","Cookie":"` + mark("nothing", "a send's cookie") + `"}`
 	a.ids["{dead}"] = w.post(a.key, "/v1/send", send+`}`)["queue_id"]
 	a.ids["{pending}"] = w.post(a.key, "/v1/send", send+`,"delay_ms":3600000}`)["queue_id"]
@@ -175,6 +176,7 @@ func (w *matrixWorld) addAccount() *tenant {
 	for _, label := range []string{"job", "replay"} {
 		a.ids["{"+label+"}"] = w.post(a.key, "/v1/dead-letters/replay", `{"filter":{"label":"`+label+`"},"rate_per_second":1}`)["job_id"]
 	}
+	w.post(a.key, "/v1/destinations/"+host+"/pause?path=/"+mark("account-secrets", "a paused path"), "")
 	a.ids["{purge}"] = w.call(caller{token: a.key}, "DELETE", "/v1/dead-letters?label=purge&rate_per_second=1", "").want(202)["job_id"].(string)
 
 	w.post(a.key, "/api/v1/event-type", `{"name":"paid","description":"","schemas":{"1":{"examples":[{}]}}}`)
@@ -206,7 +208,7 @@ func (w *matrixWorld) addQStashMessages(a *tenant, host string) {
 		"Upstash-Forward-Authorization: " + mark("nothing", "Authorization"),
 		"Upstash-Forward-X-Redacted: " + mark("nothing", "redacted header"), "Upstash-Redact-Fields: header[X-Redacted]"}
 	publish := func(more ...string) string {
-		return w.call(caller{token: a.key}, "POST", "/v2/publish/https://"+host, body, append(more, headers...)...).want(200)["messageId"].(string)
+		return w.call(caller{token: a.key}, "POST", "/v2/publish/https://"+host+"/"+mark("account-secrets", "path"), body, append(more, headers...)...).want(200)["messageId"].(string)
 	}
 	a.ids["{qstash-dead}"], a.ids["{qstash-retried}"] = publish()+"-1", publish()+"-1"
 	a.ids["{qstash-later}"] = publish(inAnHour)
@@ -237,7 +239,7 @@ func (w *matrixWorld) addApplication(a *tenant) {
 			w.t.Fatalf("%s: %s", got.what, got.body)
 		}
 	}
-	set("PUT", "/oauth", w.oauthClient(a))
+	set("PUT", "/oauth", w.oauthClient(a, "secrets"))
 	identity := cmdtest.NewAuthority(w.t).Identity("shop", time.Now().Add(time.Hour))
 	w.plant(a, "nothing", "a private key", strings.Split(identity, "\n")[2])
 	set("PUT", "/mtls", `{"identity":`+strconv.Quote(identity)+`}`)
@@ -246,9 +248,9 @@ func (w *matrixWorld) addApplication(a *tenant) {
 }
 
 // oauthClient returns the JSON of a client whose secrets no response may have.
-func (w *matrixWorld) oauthClient(owner *tenant) string {
+func (w *matrixWorld) oauthClient(owner *tenant, urlClass string) string {
 	mark := func(place string) string { return w.plant(owner, "nothing", "an OAuth2 client's "+place, rand.Text()) }
-	return `{"token_url":"https://` + quietHost + `/","client_id":"a","client_secret":"` + mark("secret") + `","grant_type":"refresh_token","refresh_token":"` +
+	return `{"token_url":"https://` + quietHost + `/` + w.plant(owner, urlClass, "a token URL's path", rand.Text()) + `","client_id":"a","client_secret":"` + mark("secret") + `","grant_type":"refresh_token","refresh_token":"` +
 		mark("refresh token") + `","extra_params":{"a":"` + mark("parameter") + `"},"extra_headers":{"A":"` + mark("header") + `"}}`
 }
 
@@ -262,7 +264,7 @@ func (w *matrixWorld) addReceiver(owner *tenant, class string) string {
 // endpoint returns the JSON of an endpoint with markers of two classes.
 func (w *matrixWorld) endpoint(owner *tenant, host, class, secretClass string) string {
 	mark := func(class, place string) string { return w.plant(owner, class, "an endpoint's "+place, rand.Text()) }
-	return `{"url":"https://user:` + mark(secretClass, "password") + `@` + host + `/","description":"` + mark(class, "description") +
+	return `{"url":"https://user:` + mark(secretClass, "password") + `@` + host + `/` + mark(secretClass, "path") + `","description":"` + mark(class, "description") +
 		`","secret":"whsec_` + base64.StdEncoding.EncodeToString([]byte(mark(secretClass, "secret"))) +
 		`","headers":{"X-Tenant":"` + mark(secretClass, "header") + `","Authorization":"` + mark("nothing", "Authorization") + `"}}`
 }

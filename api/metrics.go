@@ -70,15 +70,15 @@ func (m *apiMetrics) addRoute(r *web.Resource) *routeMetrics {
 
 func (m *apiMetrics) newRoute(path string, codes []int) *routeMetrics {
 	rm := &routeMetrics{}
-	other := m.set.NewCounter(fmt.Sprintf("harepost_api_requests_total{route=%q,code=%q}", path, "other"))
+	other := m.set.NewCounter(fmt.Sprintf("harepost_api_requests_total{route=%s,code=\"other\"}", metricdoc.Label(path)))
 	for i := range rm.codes {
 		rm.codes[i] = other
 	}
 	for _, code := range codes {
-		name := fmt.Sprintf("harepost_api_requests_total{route=%q,code=\"%d\"}", path, code)
+		name := fmt.Sprintf("harepost_api_requests_total{route=%s,code=\"%d\"}", metricdoc.Label(path), code)
 		rm.codes[code] = m.set.NewCounter(name)
 	}
-	name := fmt.Sprintf("harepost_api_request_duration_seconds{route=%q}", path)
+	name := fmt.Sprintf("harepost_api_request_duration_seconds{route=%s}", metricdoc.Label(path))
 	rm.latency = sync.OnceValue(func() *metrics.PrometheusHistogram { return m.set.NewPrometheusHistogramExt(name, latencyBounds) })
 	return rm
 }

@@ -124,7 +124,7 @@ func TestScheduleFollowsItsReceiver(t *testing.T) {
 	}
 	target.next(t) // the callback
 	s.do("GET", "/v1/deliveries/"+id, key, "").wantParts(200, `"timeout_ms":900000`)
-	s.do("PUT", path, key, rareSchedule).wantParts(200, "no longer have QStash's headers")
+	s.do("PUT", path, key, rareSchedule).wantParts(400, "would lose QStash's headers")
 }
 
 func TestScheduleIsRefusedWithTheNameOfItsField(t *testing.T) {
@@ -190,10 +190,14 @@ func TestScheduleHasItsWordsAndWarningsWhereverItIsShown(t *testing.T) {
 	if log := s.log.String(); strings.Count(log, "in Quartz and EventBridge") != 1 || !strings.Contains(log, `"schedule":"a"`) {
 		t.Errorf("the warning for /v2 is not logged once:\n%s", log)
 	}
+	put := func() *response {
+		return s.do("PUT", path+"2", key, `{"cron":"`+times+`","timezone":"EST","send":{"target":"http://localhost:19999/"}}`)
+	}
+	put().want(201)
 	for _, r := range []*response{
 		s.do("GET", path, key, ""),
 		s.do("GET", "/v1/schedules", key, ""),
-		s.do("PUT", path, key, `{"cron":"`+times+`","timezone":"EST","send":{"target":"http://localhost:19999/"}}`),
+		put(),
 		s.do("PATCH", path, key, `{"description":"x"}`),
 		s.do("POST", path+"/resume", key, ""),
 		s.do("GET", "/v1/schedule-preview?timezone=EST&cron="+url.QueryEscape(times), key, ""),

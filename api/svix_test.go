@@ -3,7 +3,6 @@ package api
 import (
 	"bufio"
 	"context"
-	"fmt"
 	"io"
 	"net/http"
 	"strings"
@@ -187,7 +186,7 @@ func TestSvixIdempotency(t *testing.T) {
 	var responses [8]*response
 	var wg sync.WaitGroup
 	for i := range responses {
-		wg.Go(func() { responses[i] = s.do("POST", "/api/v1/app", key, fmt.Sprintf(`{"name":"%d"}`, i), header) })
+		wg.Go(func() { responses[i] = s.do("POST", "/api/v1/app", key, app, header) })
 	}
 	wg.Wait()
 	for _, a := range responses {

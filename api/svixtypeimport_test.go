@@ -32,7 +32,7 @@ func TestOpenAPIImportCreatesReplacesAndArchives(t *testing.T) {
 	}
 
 	post(`{`+spec+`}`, "Idempotency-Key: k").wantParts(200, `{"data":{"modified":["new","old"],"created":["new"],"updated":["old"],"archived":[],"unchanged":0}}`)
-	s.do("GET", path+"old", s.key, "").wantParts(200, `"description":"Old"`, `"archived":false`, `"featureFlags":null`)
+	s.do("GET", path+"old", s.key, "").wantParts(200, `"description":"Old"`, `"archived":false`, `"featureFlags":["beta"]`)
 	example := s.do("POST", shopPath+"/endpoint/erp/send-example", s.key, `{"eventType":"new"}`).want(200)["id"].(string)
 	s.do("GET", shopPath+"/msg/"+example, s.key, "").wantParts(200, `"payload":{"n":1}`)
 	post(`{"replaceAll":true,`+spec+`}`).wantParts(200, `"modified":["order.paid"]`, `"archived":["order.paid"],"unchanged":2`)

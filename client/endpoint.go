@@ -48,6 +48,9 @@ type EndpointChange struct {
 	ThrottleRate          *int
 	Metadata              *map[string]string
 	Disabled              *bool
+
+	// TrustURL approves the URL, which must be given too, as in [EndpointOptions].
+	TrustURL bool
 }
 
 // CreateEndpoint adds an endpoint to an application, and ignores e's ID, CreatedAt and
@@ -86,6 +89,9 @@ func (c *Client) ChangeEndpoint(ctx context.Context, app, endpoint string, chang
 	setOrClear(p, "throttleRate", change.ThrottleRate)
 	set(p, "metadata", change.Metadata)
 	set(p, "disabled", change.Disabled)
+	if change.TrustURL {
+		p["trustUrl"] = true
+	}
 	return decoded[Endpoint](ctx, c.doFanOut, http.MethodPatch, endpointPath(app, endpoint), p)
 }
 

@@ -135,7 +135,7 @@ func TestMetricsOfLanes(t *testing.T) {
 	yes := true
 	const lanes = destinations.TopLanes + 5
 	for i := range lanes {
-		f := Flow{Key: fmt.Sprintf("flow-%02d", i)}
+		f := Flow{Key: fmt.Sprintf("flow\u3000%02d", i)} // a space that %q would escape
 		if _, err := e.Destinations().Change(ctx, a, DestinationRef{FlowKey: f.Key}, DestinationChange{Paused: &yes}); err != nil {
 			t.Fatal(err)
 		}
@@ -151,7 +151,7 @@ func TestMetricsOfLanes(t *testing.T) {
 	e.WriteMetrics(&b)
 	text := b.String()
 	for i := range lanes {
-		line := fmt.Sprintf("harepost_destination_pending{account=%q,destination=\"flow:flow-%02d\"} %d\n", a.String(), i, i+1)
+		line := fmt.Sprintf("harepost_destination_pending{account=%q,destination=\"flow:flow\u3000%02d\"} %d\n", a.String(), i, i+1)
 		if strings.Contains(text, line) != (i >= lanes-destinations.TopLanes) {
 			t.Errorf("metrics have %q: %t", line, !(i >= lanes-destinations.TopLanes))
 		}

@@ -34,7 +34,7 @@ func (e *Engine) CountedDestinations(a AccountID, ref DestinationRef) ([]Destina
 		return list, err
 	}
 	for _, d := range ref.Exact() {
-		d.Account = a
+		d = e.destinations.Idle(a, d)
 		isListed := slices.ContainsFunc(list, func(known Destination) bool { return known.ID == d.ID })
 		if !isListed && e.stats.HasReceiver(StatsOfDestination(&d)) {
 			list, err = append(list, d), nil

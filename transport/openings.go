@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"io"
 	"sync/atomic"
+
+	"github.com/harepost/harepost/internal/metricdoc"
 )
 
 // A reason is why a destination has no idle connection: what became of its last one.
@@ -41,6 +43,6 @@ func (t *Transport) WriteMetrics(w io.Writer) {
 	fmt.Fprintf(w, "harepost_target_connections %d\n", max(t.pool.open.Load(), 0))
 	fmt.Fprintf(w, "harepost_target_connections_idle %d\n", t.pool.idle.Load())
 	for why, label := range reasonLabels {
-		fmt.Fprintf(w, "harepost_target_connections_opened_total{reason=%q} %d\n", label, t.pool.openings.counts[why].Load())
+		fmt.Fprintf(w, "harepost_target_connections_opened_total{reason=%s} %d\n", metricdoc.Label(label), t.pool.openings.counts[why].Load())
 	}
 }

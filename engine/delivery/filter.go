@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/harepost/harepost/internal/weburl"
 )
 
 // A Filter selects deliveries; a zero field selects all.
@@ -37,6 +39,10 @@ type Filter struct {
 	// Payload is a text in the body, as in fanout.Search. Match ignores it, because a Delivery in a list has no body.
 	Payload string
 
+	// HidesURLs is for a caller that may not see the secrets in URLs. Only a whole secret then matches, or its
+	// mask. Payload leaves out callbacks, whose bodies have URLs.
+	HidesURLs bool
+
 	// AsOf selects the deliveries that passed the filter just before that time, and have not ended or left
 	// its targets since.
 	AsOf time.Time
@@ -64,8 +70,16 @@ func (f *Filter) Match(d *Delivery) bool {
 }
 
 func (f *Filter) matchTarget(d *Delivery) bool {
-	return strings.HasPrefix(d.Target, f.TargetPrefix) && strings.Contains(d.Target, f.TargetContains) &&
+	return f.matchURL(strings.HasPrefix, d.Target, f.TargetPrefix) && f.matchURL(strings.Contains, d.Target, f.TargetContains) &&
 		(f.Host == "" || d.Host == f.Host) && f.matchDestination(d)
+}
+
+func (f *Filter) matchURL(has func(url, text string) bool, url, text string) bool {
+	if !f.HidesURLs || text == "" {
+		return has(url, text)
+	}
+	mayMatch := has(url, text) || strings.Contains(text, "*") // which saves masking most URLs
+	return mayMatch && has(weburl.HideUnknown(url, text), text)
 }
 
 func (f *Filter) matchDestination(d *Delivery) bool {

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/harepost/harepost/internal/metricdoc"
 	"github.com/harepost/harepost/internal/panics"
 )
 
@@ -265,11 +266,11 @@ func (b *Board) WriteMetrics(out io.Writer) {
 		} else if !isCurrent {
 			continue
 		}
-		const series = "harepost_conditions{kind=%q,severity=%q} %d\n"
+		const series = "harepost_conditions{kind=%s,severity=%s} %d\n"
 		if notices > 0 && k.Severity != Notice {
-			fmt.Fprintf(out, series, k.Name, Notice, notices)
+			fmt.Fprintf(out, series, metricdoc.Label(k.Name), metricdoc.Label(Notice), notices)
 			n -= notices
 		}
-		fmt.Fprintf(out, series, k.Name, k.Severity, n)
+		fmt.Fprintf(out, series, metricdoc.Label(k.Name), metricdoc.Label(k.Severity), n)
 	}
 }

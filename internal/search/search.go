@@ -45,6 +45,8 @@ type Query struct {
 	Limit   int
 	Hidden  []Kind // the kinds to leave out
 
+	HidesURLs bool // only a whole secret of a URL matches, or its mask; see weburl.HideUnknown
+
 	Before  [16]byte // if not zero, a Result.Next: the deliveries from this id on are left out
 	Sourced []uint64 // the accounts that have a source
 }

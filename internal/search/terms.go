@@ -15,11 +15,9 @@ type Term struct {
 	TraceID string // in lower case, if Text is one or is a traceparent
 }
 
-// IsPartOfURL reports whether the term is a whole text with a slash that a URL contains. A bare word or
+// IsPath reports whether the term is a whole text with a slash, which is looked for in URLs. A bare word or
 // host would list most sends, beside the object that it names.
-func (t *Term) IsPartOfURL(url string) bool {
-	return t.IsWhole && len(t.Text) > 1 && strings.Contains(t.Text, "/") && strings.Contains(url, t.Text)
-}
+func (t *Term) IsPath() bool { return t.IsWhole && len(t.Text) > 1 && strings.Contains(t.Text, "/") }
 
 // Terms are the terms of a text, the whole ones first.
 type Terms []Term

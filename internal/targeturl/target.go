@@ -8,6 +8,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"unicode/utf8"
+
+	"github.com/harepost/harepost/internal/weburl"
 )
 
 // A Target is assignable to the engine's, which documents the fields.
@@ -58,6 +60,8 @@ func (r *Rules) Parse(raw string) (Target, error) {
 	return t, err
 }
 
+var errMasked = errors.New("it has " + weburl.Masked + ", which the API shows in place of a secret; give the whole URL, or write a real * as %2A")
+
 var errCredentials = errors.New("it has a user name or password; put credentials into a header")
 
 // parseTarget parses and validates a target URL, which may have neither credentials nor a fragment.
@@ -88,6 +92,9 @@ func (p *parts) target(rules *Rules) (Target, error) {
 	t := Target{URL: p.plain(), Scheme: p.scheme, Port: 443}
 	if len(t.URL) > rules.MaxChars && utf8.RuneCountInString(t.URL) > rules.MaxChars {
 		return Target{}, rules.errTooLong()
+	}
+	if strings.Contains(p.rest, weburl.Masked) {
+		return Target{}, errMasked
 	}
 	t.URI = requestURI(p.rest)
 	if t.Scheme == "http" {

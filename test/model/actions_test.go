@@ -209,6 +209,11 @@ func (w *world) changeEndpoint(rng *rand.Rand) {
 	case n == 2 && e.eventTypes == nil:
 		e.eventTypes = []string{oneOf(rng, eventTypes...)}
 		w.patch(e, object{"eventTypes": e.eventTypes})
+		for _, d := range w.entries {
+			if d.endpoint == e && d.pending() && d.resends == 0 && !e.subscribes(d.message) {
+				d.cancel()
+			}
+		}
 	case n == 2:
 		e.eventTypes = nil
 		w.patch(e, object{"eventTypes": nil})

@@ -2,6 +2,7 @@ package model
 
 import (
 	"math/rand/v2"
+	"slices"
 	"testing/synctest"
 	"time"
 )
@@ -68,7 +69,7 @@ func (w *world) startTask(rng *rand.Rand) {
 			body["status"] = status
 		}
 		w.runTask(e, "bulk-replay", body, func(_ *message, d *entry) bool {
-			return d != nil && d.attempted() && (status >= len(progressNames) || d.progress() == progressNames[status])
+			return d != nil && d.attempted() && (status >= len(progressNames) && d.final != canceled || status < len(progressNames) && d.progress() == progressNames[status])
 		})
 	default:
 		w.recoverAt(e)
@@ -76,7 +77,10 @@ func (w *world) startTask(rng *rand.Rand) {
 }
 
 func (w *world) recoverAt(e *endpoint) {
-	w.runTask(e, "recover", object{}, func(_ *message, d *entry) bool { return d != nil && d.attempted() && !d.arrived && !d.isWithdrawn() })
+	hasFailed := func(a attempt) bool { return a.final != canceled }
+	w.runTask(e, "recover", object{}, func(_ *message, d *entry) bool {
+		return d != nil && slices.ContainsFunc(d.attempts, hasFailed) && !d.arrived && d.final != canceled
+	})
 }
 
 // runTask runs a task at an endpoint. selects decides on a message, whose delivery d may be nil.

@@ -17,7 +17,7 @@ const (
 )
 
 // The statuses of /api/v1, in the order of their numbers.
-var progressNames = []string{"success", "pending", "fail", "sending"}
+var progressNames = []string{"success", "pending", "fail", "sending", canceled}
 
 // An endpoint is the ledger's copy of an endpoint.
 type endpoint struct {
@@ -97,7 +97,8 @@ type entry struct {
 	arrived  bool   // it is a message, and an attempt has succeeded
 
 	attempts  []attempt
-	cancels   int      // /api/v1 shows each as a failed attempt
+	cancels   int      // /api/v1 shows each as a canceled attempt
+	skips     int      // and each of these as a failed one
 	exhausted int      // how often the server has given it up
 	inFlight  *request // or nil
 
@@ -124,8 +125,6 @@ func (d *entry) status() string {
 }
 
 // attempted reports whether /api/v1 shows an attempt.
-func (d *entry) isWithdrawn() bool { return d.cancels > 0 && d.final == canceled }
-
 func (d *entry) attempted() bool { return len(d.attempts)+d.cancels > 0 }
 
 // progress returns the status under /api/v1.
@@ -133,6 +132,8 @@ func (d *entry) progress() string {
 	switch {
 	case d.final == delivered:
 		return "success"
+	case d.final == canceled:
+		return canceled
 	case !d.pending():
 		return "fail"
 	case d.attempted():
@@ -161,7 +162,7 @@ func (d *entry) ending(now time.Time) (a attempt, ok bool) {
 	case e.disabled:
 		a.cause, a.final = "the endpoint is disabled", rejected
 	case !a.manual && !e.subscribes(d.message):
-		a.cause, a.final = "the endpoint no longer subscribes", rejected
+		a.cause, a.final = "the endpoint no longer subscribes", canceled
 	case d.message.expunged:
 		a.cause, a.final = "expunged", canceled
 	}

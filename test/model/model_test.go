@@ -240,7 +240,7 @@ func (w *world) sendFailuresAgain(e *endpoint) {
 		w.step(func() { w.recoverAt(e) })
 	}
 	for _, d := range w.entries {
-		if d.endpoint == e && d.progress() == "fail" && (!recovers || d.isWithdrawn()) {
+		if d.endpoint == e && (d.progress() == canceled || d.progress() == "fail" && !recovers) {
 			w.step(func() { w.resendTo(d.message, e) })
 		}
 	}

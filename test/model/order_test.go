@@ -63,7 +63,7 @@ func (w *world) skipBlocker(rng *rand.Rand) {
 func (w *world) skipAt(e *endpoint) {
 	w.logf("skip %s", e.blocker().name)
 	w.call("POST", e.path()+"/order/skip", object{"msgId": e.blocker().message.id}, 204)
-	e.blocker().cancels++
+	e.blocker().skips++
 	e.order.blocker = nil
 }
 

@@ -73,7 +73,7 @@ func (w *world) checkViews(all bool) {
 	w.checkErrors(w.server)
 	changed := make(map[*message]bool)
 	for _, d := range w.entries {
-		if summary := fmt.Sprint(d.status(), len(d.attempts), d.cancels, d.resends); all || summary != d.checked {
+		if summary := fmt.Sprint(d.status(), len(d.attempts), d.cancels, d.skips, d.resends); all || summary != d.checked {
 			d.checked, changed[d.message] = summary, true
 			w.checkDelivery(d)
 		}
@@ -277,8 +277,12 @@ func (w *world) checkAttempts(path string, matches func(*entry) bool) {
 		if !matches(d) {
 			continue
 		}
-		for _, a := range slices.Concat(d.attempts, slices.Repeat([]attempt{{cause: canceled}}, d.cancels)) {
+		marks := slices.Concat(slices.Repeat([]attempt{{cause: canceled, final: canceled}}, d.cancels), slices.Repeat([]attempt{{cause: "skipped"}}, d.skips))
+		for _, a := range slices.Concat(d.attempts, marks) {
 			status := map[bool]string{true: "success", false: "fail"}[a.succeeded()]
+			if a.final == canceled {
+				status = canceled
+			}
 			if a.status == 0 {
 				a.url = "no response"
 			}

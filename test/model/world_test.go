@@ -322,7 +322,7 @@ func (w *world) noteEndings() (found bool) {
 			if !ends || !strings.Contains(shown[len(d.attempts)].Error, end.cause) {
 				break
 			}
-			if d.message != nil && !end.manual && !d.arrived && !d.endpoint.deleted {
+			if d.message != nil && !end.manual && !d.arrived && end.final != canceled {
 				d.exhausted++
 			}
 			d.record(end)

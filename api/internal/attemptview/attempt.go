@@ -7,6 +7,7 @@
 package attemptview
 
 import (
+	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -89,6 +90,9 @@ const hiddenResponse = "the response is hidden, because it may repeat the script
 // Show returns an attempt to deliver to target. A caller that may not read scripts gets nothing that
 // can have their variables: a script can encode those, so no search would find them.
 func Show(to *web.Caller, readsScripts bool, a *engine.Attempt, target string) Attempt {
+	if to.HidesURLs() {
+		a = WithoutSecrets(a, target)
+	}
 	v := Attempt{
 		Number: a.Number, Outcome: a.Outcome.String(), HTTPStatus: jsonenc.OrNull(a.HTTPStatus),
 		Latency: a.Latency.Milliseconds(), Error: jsonenc.OrNull(a.Error), CreatedAt: a.CreatedAt,
@@ -99,7 +103,7 @@ func Show(to *web.Caller, readsScripts bool, a *engine.Attempt, target string) A
 	v.Timing.DNS, v.Timing.Connect, v.Timing.TLS, v.Timing.FirstByte = ms(t.DNS), ms(t.Connect), ms(t.TLS), ms(t.FirstByte)
 	v.Timing.Reused, v.Timing.Resumed, v.Timing.Resent = t.Reused, t.Resumed, t.Resent
 	if a.URL != "" && a.URL != target {
-		v.Target, target = a.URL, a.URL
+		v.Target, target = to.ShowURL(a.URL), a.URL
 	}
 	hidden := HidesResponse(readsScripts, a)
 	if hidden {
@@ -126,9 +130,27 @@ func Show(to *web.Caller, readsScripts bool, a *engine.Attempt, target string) A
 		v.Truncated = &a.BodyTruncated
 	}
 	if len(a.ResponseHeaders) > 0 {
-		v.Headers, v.Location = jsonenc.Pairs(a.Headers()), redirectOf(a, target)
+		v.Headers, v.Location = jsonenc.Pairs(a.Headers()), to.ShowURL(redirectOf(a, target))
 	}
 	return v
+}
+
+// WithoutSecrets returns a copy of an attempt whose texts lack the secrets of URLs. A receiver often quotes
+// its own, as in "Cannot POST /hooks/TOKEN".
+func WithoutSecrets(a *engine.Attempt, target string) *engine.Attempt {
+	hide := func(text string) string { return weburl.HideInText(weburl.HideInText(text, a.URL), target) }
+	shown := *a
+	shown.Error, shown.ResponseBody, shown.Warnings, shown.ResponseHeaders = hide(a.Error), []byte(hide(string(a.ResponseBody))), nil, nil
+	for _, warning := range a.Warnings {
+		shown.Warnings = append(shown.Warnings, hide(warning))
+	}
+	for name, value := range a.Headers() {
+		if strings.EqualFold(name, "Location") { // which may be only a path
+			value = weburl.HideSecrets(value)
+		}
+		shown.ResponseHeaders = fmt.Appendf(shown.ResponseHeaders, "%s: %s\n", name, hide(value))
+	}
+	return &shown
 }
 
 // HidesResponse reports whether a caller may not see an attempt's response, for its script's sake.

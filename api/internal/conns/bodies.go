@@ -38,6 +38,8 @@ type bodyBudget struct {
 	// unverified has the bodies of inboxes, so that strangers take nothing from an account.
 	unverified ledger
 	arriving   map[*Conn]struct{} // whose unverified body is being read
+
+	ahead atomic.Int64 // see allInboxAheadBytes
 }
 
 func (b *bodyBudget) init(o *Config) {
@@ -91,6 +93,7 @@ type bodyReservation struct {
 	arrived  atomic.Int64 // bytes read while it is in bodyBudget.arriving
 	isListed atomic.Bool  // there
 
+	ahead        int  // its part of bodyBudget.ahead; owned by the connection's goroutine
 	hasLastChunk bool // the last read has ended like a chunked body; owned by the connection's goroutine
 }
 

@@ -13,6 +13,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/internal/credential"
 	"github.com/harepost/harepost/internal/weburl"
 )
@@ -56,8 +57,8 @@ func ShowJWT(o *credential.OAuth) *JWT {
 }
 
 // ShowOAuth returns the view of o.
-func ShowOAuth(o *credential.OAuth) OAuth {
-	return OAuth{o.TokenURL.URL, o.ClientID, o.Grant, o.AuthMethod, o.Scopes, masked(o.Params, credential.PublicParams), masked(o.Headers, nil)}
+func ShowOAuth(to *web.Caller, o *credential.OAuth) OAuth {
+	return OAuth{to.ShowURL(o.TokenURL.URL), o.ClientID, o.Grant, o.AuthMethod, o.Scopes, masked(o.Params, credential.PublicParams), masked(o.Headers, nil)}
 }
 
 func masked(values map[string]string, public []string) map[string]string {

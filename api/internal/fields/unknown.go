@@ -55,7 +55,7 @@ func (o *Object) Unknown() iter.Seq[Field] {
 
 func (o *Object) eachUnknown(isStrict bool, yield func(Field) bool) bool {
 	for _, m := range o.members {
-		isUnknown := !m.isRead && (isStrict || !jsondec.AsksNothing(m.Name, m.Value))
+		isUnknown := !m.isRead && (isStrict && !jsondec.IsMark(string(m.Name)) || !jsondec.AsksNothing(m.Name, m.Value))
 		if isUnknown && !yield(Field{Raw: m.Value, parent: o, name: string(m.Name)}) {
 			return false
 		}

@@ -11,9 +11,19 @@ import (
 	"github.com/harepost/harepost/internal/nearest"
 )
 
-// AsksNothing reports whether an unknown member may stay in a request: it is null, or turns a dry run off.
+// marks are the members that the serializers of .NET, Java and GraphQL add to an object. $ref is none, because
+// it stands for an object's fields.
+var marks = []string{"$type", "$id", "$schema", "__type", "__typename", "@type", "@class", "@id"}
+
+// IsMark reports whether a member is a serializer's own.
+func IsMark(name string) bool { return slices.Contains(marks, name) }
+
+// CacheParameter is what jQuery adds to a query, to get past caches.
+const CacheParameter = "_"
+
+// AsksNothing reports whether an unknown member may stay in a request: it is null or a mark, or turns a dry run off.
 func AsksNothing(name, value []byte) bool {
-	return value[0] == 'n' || IsDryRunName(name) && !IsDryRun(name, value)
+	return value[0] == 'n' || IsMark(string(name)) || IsDryRunName(name) && !IsDryRun(name, value)
 }
 
 // UnknownField returns the error of /v1 and /v2 for an unknown field. Its arguments are those of

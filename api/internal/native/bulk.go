@@ -112,6 +112,9 @@ func (k *bulkRequest) readFilter(in *fields.Body) {
 		filter.WrongType(anyFilter)
 	}
 	for name, value := range filter.Object().All() {
+		if jsondec.IsMark(name) {
+			continue
+		}
 		if !isFilterField(name) { // report the name before the value's type
 			in.Check(unknownFilterField(name))
 		}

@@ -2,6 +2,7 @@ package native
 
 import (
 	"github.com/harepost/harepost/api/internal/jsonenc"
+	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/engine/delivery"
 )
@@ -33,17 +34,17 @@ type reportedJSON struct {
 }
 
 // showCallbacks returns nil for a callback that the delivery lacks.
-func showCallbacks(d *engine.Delivery) (callback, failureCallback *callbackJSON) {
-	return showCallback(d.Callback, d.Attempts, func(a *engine.Attempt) engine.DeliveryID { return a.CallbackID }),
-		showCallback(d.FailureCallback, d.Attempts, func(a *engine.Attempt) engine.DeliveryID { return a.FailureCallbackID })
+func showCallbacks(to *web.Caller, d *engine.Delivery) (callback, failureCallback *callbackJSON) {
+	return showCallback(to, d.Callback, d.Attempts, func(a *engine.Attempt) engine.DeliveryID { return a.CallbackID }),
+		showCallback(to, d.FailureCallback, d.Attempts, func(a *engine.Attempt) engine.DeliveryID { return a.FailureCallbackID })
 }
 
-func showCallback(c *engine.Callback, attempts []engine.Attempt, idOf func(*engine.Attempt) engine.DeliveryID) *callbackJSON {
+func showCallback(to *web.Caller, c *engine.Callback, attempts []engine.Attempt, idOf func(*engine.Attempt) engine.DeliveryID) *callbackJSON {
 	if c == nil {
 		return nil
 	}
 	v := &callbackJSON{
-		Target: c.Target.URL, Method: c.Method, MaxAttempts: c.Policy.MaxAttempts, RetryDelay: c.RetryDelay,
+		Target: to.ShowURL(c.Target.URL), Method: c.Method, MaxAttempts: c.Policy.MaxAttempts, RetryDelay: c.RetryDelay,
 		Delay: c.Delay.Milliseconds(), EachAttempt: c.EachAttempt, AttemptsSource: showSource(c.Policy.Names(delivery.FieldAttempts)),
 	}
 	for i := range attempts {
@@ -65,12 +66,12 @@ type scheduledCallbackJSON struct {
 	Headers     jsonenc.Pairs `json:"headers,omitzero"` // only with include=payload
 }
 
-func showScheduledCallback(c *engine.Callback) *scheduledCallbackJSON {
+func showScheduledCallback(to *web.Caller, c *engine.Callback) *scheduledCallbackJSON {
 	if c == nil {
 		return nil
 	}
 	return &scheduledCallbackJSON{
-		Target: c.Target.URL, Method: c.Method, Policy: showPolicy(&c.Policy), RetryDelay: c.RetryDelay,
+		Target: to.ShowURL(c.Target.URL), Method: c.Method, Policy: showPolicy(&c.Policy), RetryDelay: c.RetryDelay,
 		Delay: c.Delay.Milliseconds(), EachAttempt: c.EachAttempt,
 	}
 }

@@ -2,7 +2,6 @@ package native
 
 import (
 	"context"
-	"encoding/json/jsontext"
 	"fmt"
 	"time"
 
@@ -13,6 +12,7 @@ import (
 	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/internal/bodytext"
 	"github.com/harepost/harepost/internal/phrase"
 )
 
@@ -32,7 +32,7 @@ func (h *Handlers) changeDelivery(c *web.Call) error {
 		return problem.ErrNotFound
 	}
 	old, _ := h.Engine.Delivery(h.Context, c.Account, id, engine.ReadOptions{}) // Change reports any error
-	change, warnings, err := h.readChange(c, c.HTTP.PostBody(), old.QStash.Enabled || old.ScheduleID != "" && old.CallbackOf == "")
+	change, warnings, err := h.readChange(c, c.HTTP.PostBody(), old.QStash.Enabled || old.ScheduleID != "" && old.CallbackOf == "", old.Target)
 	if err != nil {
 		return err
 	}
@@ -60,12 +60,11 @@ func (h *Handlers) changeDeliveries(c *web.Call) error {
 	if k.change == nil {
 		return problem.Missing("change", `an object, such as {"delay_ms":0}`)
 	}
-	change, warnings, err := h.readChange(c, k.change, false)
+	change, warnings, err := h.readChange(c, k.change, false, "")
 	if err != nil {
 		return err
 	}
-	text, _ := jsontext.AppendFormat(nil, k.change, jsontext.ReorderRawObjects(true)) // it keeps a text that it cannot order
-	change.Text = string(text)
+	change.Text = string(bodytext.NormalJSON(k.change))
 	if status := k.filter.Status; status.Dead() && !change.Replay {
 		return problem.Invalid("status", problem.Quote([]byte(status.String())), k.statuses())
 	}
@@ -88,7 +87,7 @@ func (h *Handlers) changeDeliveries(c *web.Call) error {
 			warnings.Warn(phrase.Plural(n.Early, "of the deliveries has not been tried and is", "of the deliveries have not been tried and are") +
 				" not due yet: to leave delayed sends as they are, select only the status retrying")
 		}
-		return jsonenc.RespondLine(c.HTTP, fasthttp.StatusOK, changeCountJSON{true, n.Matched, n.Skipped, n.Reason, k.filter.showAsOf()}, warnings)
+		return jsonenc.RespondLine(c.HTTP, fasthttp.StatusOK, changeCountJSON{true, n.Matched, n.Skipped, c.Caller.ShowText(n.Reason, ""), k.filter.showAsOf()}, warnings)
 	}
 	j, err := h.Engine.Jobs().StartChange(c.Context, c.Account, k.filter.Filter, change, k.rate)
 	if err != nil {
@@ -116,8 +115,8 @@ var errChangeNeedsPayloads = &problem.Problem{
 }
 
 // readChange reads a change that the caller may make. The route's scope covers only a new time.
-func (h *Handlers) readChange(c *web.Call, body []byte, isJob bool) (*engine.Change, *jsondec.Warnings, error) {
-	change, warnings, err := h.Sends.ReadChange(c.Account, body, isJob, h.Engine.Now())
+func (h *Handlers) readChange(c *web.Call, body []byte, isJob bool, oldTarget string) (*engine.Change, *jsondec.Warnings, error) {
+	change, warnings, err := h.Sends.ReadChange(c.Account, body, isJob, oldTarget, h.Engine.Now())
 	if err == nil && change.ChangesSend() {
 		err = c.Caller.Require(web.Full)
 	}
@@ -155,14 +154,14 @@ type prefixJSON struct {
 	To   string `json:"to" schema:"format: uri, maxLength: 2048"`   // Its replacement; no query.
 }
 
-func showChange(c *engine.Change) *changeJSON {
+func showChange(to *web.Caller, c *engine.Change) *changeJSON {
 	v := &changeJSON{
-		Target: c.Target.URL, RemoveHeaders: c.RemoveHeaders, PolicyFields: c.PolicyFields,
+		Target: to.ShowURL(c.Target.URL), RemoveHeaders: c.RemoveHeaders, PolicyFields: c.PolicyFields,
 		NotBefore: c.NextAttemptAt, ExpiresAt: c.ExpiresAt, NeverExpires: c.SetsExpiry && c.ExpiresAt.IsZero(), Replay: c.Replay,
 		KeepRetries: c.KeepRetries,
 	}
 	if c.From.Host != "" {
-		v.Target, v.Prefix = "", &prefixJSON{c.From.URL, c.Target.URL}
+		v.Target, v.Prefix = "", &prefixJSON{to.ShowURL(c.From.URL), v.Target}
 	}
 	for _, h := range c.SetHeaders {
 		v.SetHeaders = append(v.SetHeaders, h.Name)

@@ -17,7 +17,7 @@ import (
 type deliveryHead struct {
 	// Id of the delivery
 	ID string `json:"queue_id" schema:"pattern: $DeliveryID"`
-	// The target URL, as it was sent
+	// The target URL, as it was sent. Below the scope full, its secrets are masked.
 	Target string `json:"target" schema:"pattern: $URL"`
 	// HTTP method of the request to the target
 	Method string `json:"method" schema:"enum: $Methods"`
@@ -46,7 +46,7 @@ type deliveryHead struct {
 
 func showHead(c *web.Call, d *engine.Delivery) deliveryHead {
 	v := deliveryHead{
-		ID: d.ID.String(), Target: d.Target, Method: d.Method, Status: d.Status.String(),
+		ID: d.ID.String(), Target: c.Caller.ShowURL(d.Target), Method: d.Method, Status: d.Status.String(),
 		LastStatus: jsonenc.OrNull(d.LastStatus), Cause: jsonenc.OrNull(d.Cause()), Destination: d.Destination(),
 		IdempotencyKey: jsonenc.OrNull(d.IdempotencyKey), CreatedAt: d.CreatedAt, UpdatedAt: d.UpdatedAt,
 		ownerJSON: showOwner(c, engine.AccountID(d.Account)), EventType: d.Message.EventType, KeyID: showMaker(d.KeyID),
@@ -129,7 +129,7 @@ func longTimeout(timeout time.Duration) int64 {
 }
 
 func showDelivery(c *web.Call, d *engine.Delivery) deliveryJSON {
-	callback, failureCallback := showCallbacks(d)
+	callback, failureCallback := showCallbacks(&c.Caller, d)
 	return deliveryJSON{
 		deliveryHead: showHead(c, d),
 		Attempts: jsonenc.Each(d.Attempts, func(a *engine.Attempt) attemptview.Attempt {
@@ -189,7 +189,7 @@ func showPayload(to *web.Caller, d *engine.Delivery) *payloadJSON {
 		p.FailureCallbackHeaders = showHeaders(to, d.FailureCallback.Headers, &d.Params)
 	}
 	if !d.BodyDropped {
-		p.Body, p.Encoding = jsonenc.Bytes(payloadview.Body(d.Body, &d.Params))
+		p.Body, p.Encoding = jsonenc.Bytes(payloadview.Body(to, d.Body, &d.Params))
 	}
 	return p
 }

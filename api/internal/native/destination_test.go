@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/internal/customer"
 )
@@ -39,7 +40,7 @@ func TestParseDestination(t *testing.T) {
 func TestFailingEndpointWithoutStoredAttemptsHasNoLastError(t *testing.T) {
 	since := time.Unix(1e9, 0)
 	var v destinationJSON
-	addReport(&v, &customer.Report{Health: customer.Health{State: customer.Failing, FailingSince: since}})
+	addReport(&web.Caller{}, &v, &customer.Report{Health: customer.Health{State: customer.Failing, FailingSince: since}})
 	if v.EndpointState != customer.Failing || v.FailingSince == nil || !v.FailingSince.Equal(since) || v.LastError != nil {
 		t.Errorf("the destination is %+v", v)
 	}

@@ -162,7 +162,7 @@ type exportWriter struct {
 func (w *exportWriter) add(d engine.Exported) bool {
 	v := &w.line
 	*v = exportedJSON{
-		ID: d.ID.String(), Status: d.Status.String(), Target: d.Target, Method: d.Method,
+		ID: d.ID.String(), Status: d.Status.String(), Target: w.viewer.ShowURL(d.Target), Method: d.Method,
 		CreatedAt: milliTime(d.CreatedAt), EndedAt: milliTime(d.EndedAt),
 		LastStatus: jsonenc.OrNull(d.LastStatus), Cause: jsonenc.OrNull(d.Cause()), IdempotencyKey: jsonenc.OrNull(d.IdempotencyKey),
 		Labels: d.Labels, FlowKey: d.FlowKey, Queue: d.Queue, ScheduleID: d.ScheduleID, CallbackOf: d.CallbackOf,

@@ -59,6 +59,7 @@ func showFailure(c *web.Call, g *engine.FailureGroup, f engine.Filter) failureJS
 		Destination: g.Destination, ownerJSON: showOwner(c, g.Account), Cause: g.Cause, ResponseStatus: jsonenc.OrNull(g.ResponseStatus),
 		Customer:    customerOf(c, uint64(g.Account), g.App, g.Endpoint),
 		DeadLetters: g.DeadLetters, Retrying: g.Retrying, FirstFailedAt: g.FirstFailedAt, LastFailedAt: g.LastFailedAt,
-		Example: exampleJSON{g.ExampleID.String(), g.ExampleTarget, g.ExampleError}, Filter: showFilter(&f),
+		Example: exampleJSON{g.ExampleID.String(), c.Caller.ShowURL(g.ExampleTarget), c.Caller.ShowText(g.ExampleError, g.ExampleTarget)},
+		Filter:  showFilter(&f),
 	}
 }

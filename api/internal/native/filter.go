@@ -156,7 +156,7 @@ func (h *Handlers) resolve(c *web.Call, f *filter) (err error) {
 	if f.Payload != "" && c.Caller.NoPayloads {
 		return errNoPayloadFilter
 	}
-	f.account = c.Account
+	f.account, f.HidesURLs = c.Account, c.Caller.HidesURLs() && f.TargetPrefix+f.TargetContains+f.Payload != ""
 	if f.app != "" {
 		if f.account, f.App, err = h.findApp(c.Account, f.app); err != nil {
 			return err

@@ -153,6 +153,7 @@ func showJob(c *web.Call, j *engine.Job) jobJSON {
 		Filter: showFilter(&j.Filter), DeletesQueue: j.DeletesQueue(), CreatedAt: j.CreatedAt, UpdatedAt: j.UpdatedAt,
 		Attempts: (*jobAttemptsJSON)(j.Attempts),
 	}
+	v.Filter.Target, v.Filter.TargetContains = c.Caller.ShowURL(v.Filter.Target), c.Caller.ShowURL(v.Filter.TargetContains)
 	if v.Filter.Payload != "" && c.Caller.NoPayloads {
 		v.Filter.Payload = weburl.Masked
 	}
@@ -160,7 +161,7 @@ func showJob(c *web.Call, j *engine.Job) jobJSON {
 		v.ReplayID = v.ID
 	}
 	if j.Change != nil {
-		v.Change = showChange(j.Change)
+		v.Change = showChange(&c.Caller, j.Change)
 	}
 	if v.Matched != nil {
 		v.Remaining = jsonenc.CountOrNull(j.Remaining())

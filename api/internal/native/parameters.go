@@ -43,6 +43,7 @@ func checkParameters(c *web.Call, known []string) error {
 		isAccount := string(name) == "account_id" // which an operator's client adds to every request, like a credential
 		switch earlier := given[string(name)]; {
 		case jsondec.IsDryRunName(name): // see web.Call.CheckDryRun
+		case string(name) == jsondec.CacheParameter:
 		case !isAccount && !slices.Contains(known, string(name)):
 			advice := jsondec.AdviseOnUnknown(string(name), known)
 			if hasBody(c.Route) {

@@ -94,7 +94,7 @@ func (h *Handlers) deliveryRoutes() []web.Route {
 				"skips the deliveries that the change does not fit. The scopes are the same as for one delivery.",
 			In:        "BulkChange",
 			Out:       web.Out(200, "DryRun", "With dry_run: how many deliveries match, and how many would be skipped.").Or(202, "Job", "The job has started. It resumes after a restart."),
-			Responses: []string{"Forbidden", "TooManyJobs", "StorageFull"},
+			Responses: []string{"Forbidden", "TooManyJobs", "UpgradeNodes", "StorageFull"},
 		}},
 		{Method: "POST", Path: "/v1/deliveries/cancel", Access: Account, Scope: web.Full, Handle: h.CancelDeliveries, Flags: web.DryRun, Doc: web.Doc{
 			ID: "cancelDeliveries", Tag: "Dead letters and control", Summary: "Cancel pending deliveries by filter",
@@ -102,10 +102,11 @@ func (h *Handlers) deliveryRoutes() []web.Route {
 			Description: "Starts a job that cancels every queued or retrying delivery that matches the filter.",
 			In:          "Bulk",
 			Out:         web.Out(200, "DryRun", "With dry_run: the number of matching deliveries.").Or(202, "Job", "The job has started. It resumes after a restart."),
-			Responses:   []string{"TooManyJobs"},
+			Responses:   []string{"TooManyJobs", "UpgradeNodes"},
 		}},
 		{Method: "POST", Path: "/v1/deliveries/{id}/cancel", Access: Account, Scope: web.Full, Handle: h.CancelDelivery, Doc: web.Doc{
 			ID: "cancelDelivery", Tag: "Dead letters and control", Summary: "Cancel a pending delivery",
+			Params:      []string{repeatKey},
 			Description: "Stops further attempts. No request body is required.",
 			OptionalIn:  "Nothing", Out: web.Out(200, "Delivery", "The delivery is canceled. An attempt in flight runs to its end and is not retried."),
 			Responses: []string{"Finished"},
@@ -134,7 +135,7 @@ func (h *Handlers) deadLetterRoutes() []web.Route {
 				"does a request body.",
 			Params:    withFilters("DeadStatus", "PurgeAll", "PurgeDryRun", "PurgeAsOf", "PurgeRate"),
 			Out:       web.Out(200, "DryRun", "With dry_run: the number of matching deliveries.").Or(202, "Job", "The job has started. It resumes after a restart."),
-			Responses: []string{"TooManyJobs"},
+			Responses: []string{"TooManyJobs", "UpgradeNodes"},
 		}},
 		{Method: "POST", Path: "/v1/dead-letters/replay", Access: Account, Scope: web.Support, Handle: h.ReplayDeadLetters, Flags: web.DryRun, Doc: web.Doc{
 			ID: "replayDeadLetters", Tag: "Dead letters and control", Summary: "Replay dead letters by filter",
@@ -142,7 +143,7 @@ func (h *Handlers) deadLetterRoutes() []web.Route {
 			Description: "Starts a job that requeues every matching dead letter, as POST /v1/deliveries/{id}/replay does for a single delivery.",
 			In:          "Bulk",
 			Out:         web.Out(200, "DryRun", "With dry_run: the number of matching deliveries.").Or(202, "Job", "The job has started. It resumes after a restart."),
-			Responses:   []string{"Suspended", "TooManyJobs", "StorageFull"},
+			Responses:   []string{"Suspended", "TooManyJobs", "UpgradeNodes", "StorageFull"},
 		}},
 		{Method: "GET", Path: "/v1/failures", Access: Account, Scope: web.Read, Handle: h.ListFailures, Flags: AcrossAccounts, Doc: web.Doc{
 			ID: "listFailures", Tag: "Dead letters and control", Summary: "Group failures by destination and cause",
@@ -168,6 +169,7 @@ func (h *Handlers) jobRoutes() []web.Route {
 		}},
 		{Method: "POST", Path: "/v1/replays/{id}/cancel", Access: Account, Scope: web.Support, Handle: h.CancelReplay, Doc: web.Doc{
 			ID: "cancelReplay", Tag: "Dead letters and control", Summary: "Stop a replay",
+			Params:      []string{repeatKey},
 			Description: "Like POST /v1/jobs/{id}/cancel, but only for replay jobs. No request body is required.",
 			OptionalIn:  "Nothing", Out: web.Out(200, "Job", "The job is stopped. Its earlier changes are not undone."), Responses: []string{"Finished"},
 		}},
@@ -183,6 +185,7 @@ func (h *Handlers) jobRoutes() []web.Route {
 		}},
 		{Method: "POST", Path: "/v1/jobs/{id}/cancel", Access: Account, Scope: web.Support, Handle: h.CancelJob, Doc: web.Doc{
 			ID: "cancelJob", Tag: "Dead letters and control", Summary: "Stop a job",
+			Params:      []string{repeatKey},
 			Description: "No request body is required.",
 			OptionalIn:  "Nothing", Out: web.Out(200, "Job", "The job is stopped. Its earlier changes are not undone."), Responses: []string{"Finished"},
 		}},

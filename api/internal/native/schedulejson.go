@@ -84,7 +84,7 @@ type scheduleJSON struct {
 	// The size of the send's body
 	BodyBytes int               `json:"body_bytes" schema:"minimum: 0, maximum: 1073741824"`
 	Send      scheduledSendJSON `json:"send" schema:"$ref: Send"`
-	// Its send was stored under /v2. A new send under /v1 loses QStash's headers, signature, retry rules and redaction.
+	// Its send was stored under /v2. A new send under /v1 is refused, because it would lose QStash's headers, signature, retry rules and redaction.
 	QStash bool `json:"qstash,omitzero" schema:"const: true, examples: [true]"`
 }
 
@@ -114,10 +114,10 @@ type scheduledSendJSON struct {
 	Encoding string        `json:"body_encoding,omitzero"`
 }
 
-func showListedSchedule(s *engine.Schedule) listedScheduleJSON {
+func showListedSchedule(to *web.Caller, s *engine.Schedule) listedScheduleJSON {
 	v := listedScheduleJSON{
 		ID: s.ID, Description: s.Description, Cron: s.Cron, Zone: s.Location.String(), Paused: s.Paused, SkipIfPending: s.SkipIfPending,
-		Target: showScheduledTarget(&s.Send), Method: s.Send.Method,
+		Target: to.ShowURL(showScheduledTarget(&s.Send)), Method: s.Send.Method,
 		CreatedAt: s.CreatedAt, UpdatedAt: s.UpdatedAt, WaitingFor: s.WaitingFor, Runs: runCountsJSON{s.Made, s.Skipped, s.Missed}, MissedAt: s.MissedAt,
 		KeyID: showMaker(s.Send.KeyID), NextRuns: showLocalTimes(s.Upcoming, s.Location),
 	}
@@ -150,7 +150,7 @@ func showRuns(s *engine.Schedule) (runs []runJSON) {
 // showSchedule returns a schedule's JSON. It lists the warnings about the request first, and then the
 // warnings about the schedule's times.
 func showSchedule(to *web.Caller, s *engine.Schedule, withPayload bool, w *jsondec.Warnings) scheduleJSON {
-	listed := showListedSchedule(s)
+	listed := showListedSchedule(to, s)
 	for _, warning := range listed.Warnings {
 		w.Warn(warning)
 	}
@@ -164,11 +164,11 @@ func showScheduledTarget(t *engine.ScheduledSend) string {
 
 func showScheduledSend(to *web.Caller, t *engine.ScheduledSend, withPayload bool) scheduledSendJSON {
 	send := scheduledSendJSON{
-		Target: showScheduledTarget(t), Method: t.Method, Policy: showPolicy(&t.Policy), Sign: t.Sign, Metadata: t.Metadata, Labels: t.Labels,
+		Target: to.ShowURL(showScheduledTarget(t)), Method: t.Method, Policy: showPolicy(&t.Policy), Sign: t.Sign, Metadata: t.Metadata, Labels: t.Labels,
 		Delay: t.Delay.Milliseconds(), FlowKey: t.Flow.Key, Rate: t.Flow.Rate, Parallelism: t.Flow.Parallelism,
 		Quota: showQuota(t.Flow.Quota), Params: t.Params,
 	}
-	send.Callback, send.FailureCallback = showScheduledCallback(t.Callback), showScheduledCallback(t.FailureCallback)
+	send.Callback, send.FailureCallback = showScheduledCallback(to, t.Callback), showScheduledCallback(to, t.FailureCallback)
 	d := engine.Delivery{OrderingKey: t.OrderingKey, SkipFailed: t.SkipFailed, Headers: t.Headers, Body: t.Body, Params: t.Params}
 	if o := showOrdering(&d); o != nil {
 		send.OrderingKey, send.OnFailure = o.Key, o.OnFailure

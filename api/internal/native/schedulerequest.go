@@ -10,6 +10,7 @@ import (
 	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/internal/cron"
+	"github.com/harepost/harepost/internal/weburl"
 )
 
 // MaxDescriptionChars is the maximum length of a schedule's description.
@@ -61,7 +62,7 @@ func (h *Handlers) readSchedule(c *web.Call, id string, whole bool) (q *schedule
 	q.source = q.old
 	if other := in.Shown("id").Text(); other != "" && other != id {
 		q.source = find(other)
-		if q.isCopy = q.isCopy || q.source.ID != "" && q.send != nil && !c.HTTP.IsPost(); !q.isCopy {
+		if q.isCopy = q.isCopy || q.source.ID != "" && q.send != nil && !c.HTTP.IsPost(); !q.isCopy && (q.source.ID == "" || c.HTTP.IsPost()) {
 			in.Check(problem.RefusedValue("id", other, "only the path names a schedule; leave it out, or use PUT /v1/schedules/{id}"))
 		}
 	}
@@ -98,9 +99,10 @@ func (q *scheduleRequest) applyTo(s *engine.ScheduleSettings) {
 func (q *scheduleRequest) checkRepeatedFields(send *engine.ScheduledSend) error {
 	was := &q.source.Send
 	will := cmp.Or(send, &q.old.Send)
+	target := weburl.Unmask(q.target, was.Target.URL, will.Target.URL)
 	switch {
 	case q.source.ID == "": // it may come from another server
-	case q.target != "" && q.target != showScheduledTarget(was) && q.target != showScheduledTarget(will):
+	case target != "" && target != showScheduledTarget(was) && target != showScheduledTarget(will):
 		return problem.RefusedValue("target", q.target, "it only repeats send.target; change that instead")
 	case q.method != "" && q.method != was.Method && q.method != will.Method:
 		return problem.RefusedValue("method", q.method, "it only repeats send.method; change that instead")

@@ -12,6 +12,7 @@ import (
 	"github.com/harepost/harepost/api/internal/sendreq"
 	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/internal/weburl"
 )
 
 // readScheduledSend returns the send that replaces a schedule's, or nil if the request has none. The API
@@ -21,15 +22,14 @@ func (h *Handlers) readScheduledSend(c *web.Call, q *scheduleRequest) (*engine.S
 	switch {
 	case q.send == nil:
 		return nil, nil
-	case q.source.ID != "" && isShown(c, q.send, &source):
+	case q.source.ID != "" && (isShown(&c.Caller, q.send, &source) || isShown(&web.Caller{NoPayloads: c.Caller.NoPayloads}, q.send, &source)):
 		if q.source.ID != q.id {
 			source.KeyID = c.Maker()
 		}
 		return &source, nil
-	case q.isCopy && source.QStash.Enabled:
-		return nil, problem.Refused("send", "the schedule came from /v2, and would lose QStash's headers, signature and redaction; use send_change")
-	case q.old.Send.QStash.Enabled:
-		q.warnings.Warn("the schedule came from /v2, and its runs no longer have QStash's headers, signature and redaction; send_change keeps them")
+	case source.QStash.Enabled && q.isCopy, q.old.Send.QStash.Enabled:
+		return nil, problem.Refused("send", "the schedule came from /v2, and would lose QStash's headers, signature and redaction; "+
+			"use send_change, or delete the schedule first")
 	}
 	text, err := q.completeSend(&c.Caller)
 	if err != nil {
@@ -37,6 +37,7 @@ func (h *Handlers) readScheduledSend(c *web.Call, q *scheduleRequest) (*engine.S
 	}
 	r := h.Sends.Acquire(c.Account, text)
 	defer r.Release()
+	r.StoredURLs = sendreq.URLsOf(&source)
 	settings, now := q.old.Settings, h.Engine.Now()
 	q.applyTo(&settings)
 	delay, err := r.DecodeScheduled(now, sendreq.JobTimeout(settings.Cron, settings.Zone, now))
@@ -44,6 +45,9 @@ func (h *Handlers) readScheduledSend(c *web.Call, q *scheduleRequest) (*engine.S
 		return nil, err
 	}
 	decoded, warnings := r.Detach()
+	if source.Sign && jsondec.ParseMembers(text)["sign"] == nil && !decoded.Sign {
+		return nil, problem.Missing("sign", "true or false, because the schedule's runs have been signed")
+	}
 	c.Attribute(&decoded)
 	warnOfWithholding(&decoded, &warnings)
 	for _, warning := range warnings.Texts() {
@@ -56,14 +60,14 @@ func (h *Handlers) readScheduledSend(c *web.Call, q *scheduleRequest) (*engine.S
 	return &send, sendreq.KeepMasked(&source, &send)
 }
 
-// isShown reports whether text is a stored send as the caller sees it.
-func isShown(c *web.Call, text jsontext.Value, send *engine.ScheduledSend) bool {
+// isShown reports whether text is a stored send as a caller sees it.
+func isShown(to *web.Caller, text jsontext.Value, send *engine.ScheduledSend) bool {
 	text = text.Clone()
 	equals := func(withPayload bool) bool {
-		shown := jsontext.Value(jsonenc.Append(nil, showScheduledSend(&c.Caller, send, withPayload)))
+		shown := jsontext.Value(jsonenc.Append(nil, showScheduledSend(to, send, withPayload)))
 		return shown.Canonicalize() == nil && bytes.Equal(shown, text)
 	}
-	return text.Canonicalize() == nil && (equals(false) || !c.Caller.NoPayloads && equals(true))
+	return text.Canonicalize() == nil && (equals(false) || !to.NoPayloads && equals(true))
 }
 
 // completeSend returns the request's send. If that is a copy, it gets the body and the headers that it has omitted.
@@ -86,7 +90,7 @@ func (q *scheduleRequest) completeSend(by *web.Caller) ([]byte, error) {
 			q.warnings.Warn("the new send omits the body or the headers that the old one had: to keep them, use send_change")
 		}
 		return q.send, nil
-	case lacksBody && (q.bodyBytes > 0 && q.bodyBytes != len(q.source.Send.Body) || by.NoPayloads && !bytes.Equal(send["target"], stored["target"])):
+	case lacksBody && (q.bodyBytes > 0 && q.bodyBytes != len(q.source.Send.Body) || by.NoPayloads && !q.isStoredTarget(send["target"])):
 		return nil, problem.Missing("body", "given: read the schedule with include=payload")
 	case lacksBody:
 		send["body"] = stored["body"]
@@ -100,6 +104,12 @@ func (q *scheduleRequest) completeSend(by *web.Caller) ([]byte, error) {
 		}
 	}
 	return send.Text(), nil
+}
+
+// isStoredTarget reports whether a JSON value is the target of the request's source, with or without masks.
+func (q *scheduleRequest) isStoredTarget(value jsontext.Value) bool {
+	stored := q.source.Send.Target.URL
+	return value.Kind() == '"' && weburl.Unmask(string(jsondec.Unquote(value)), stored) == stored
 }
 
 func keepOmitted(object, stored jsondec.Members, name string) {

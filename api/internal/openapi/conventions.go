@@ -108,6 +108,9 @@ func commonInSvix(r *web.Route) common {
 	if r.Method != "GET" || slices.Contains(r.Doc.Params, "Limit") || slices.Contains(r.Doc.Params, "PollLimit") {
 		c.responses = append(c.responses, "Invalid")
 	}
+	if r.Method == "POST" && !slices.Contains(r.Doc.Responses, "Conflict") { // for its Idempotency-Key
+		c.responses = append(c.responses, "Conflict")
+	}
 	// A PUT that can create its object misses only the application, unless it creates that too.
 	objects := strings.Count(r.Path, "{")
 	creates := r.Method == "PUT" && slices.ContainsFunc(r.Doc.Out, func(out web.Response) bool { return out.Status == 201 })

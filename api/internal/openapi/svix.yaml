@@ -79,7 +79,7 @@ components:
     IdempotencyKey:
       name: Idempotency-Key
       in: header
-      description: For 12 hours after a success, a request with the same key, token, path and query gets the first result and is not carried out again. Another message gets 409.
+      description: For 12 hours after a success, a request with the same key, token, path and query gets the first result and is not carried out again. With another body, it gets 409.
       schema: {type: string}
       example: order-1
     Consistency:
@@ -282,7 +282,7 @@ components:
       content: {application/json: {schema: {$ref: Error}}}
     MethodNotAllowed: {description: 'method_not_allowed: the path does not support the method.', headers: {Allow: {$ref: Allow}}, content: {application/json: {schema: {$ref: Error}}}}
     Timeout: {description: The request took too long to arrive., content: {application/json: {schema: {$ref: Error}}}}
-    Conflict: {x-status: 409, description: 'conflict: the uid or eventId is in use, or another message has the Idempotency-Key. event_type_exists: the name is in use.', content: {application/json: {schema: {$ref: Error}}}}
+    Conflict: {x-status: 409, description: 'conflict: the uid or eventId is in use, or a request with another body has used the Idempotency-Key. event_type_exists: the name is in use.', content: {application/json: {schema: {$ref: Error}}}}
     TooLarge:
       description: "payload_too_large: the body has more than 2 MiB, 16 MiB for a batch or an OpenAPI document, or 128 KiB with an application's token, which may send 896 KiB for a transformation."
       content: {application/json: {schema: {$ref: Error}}}

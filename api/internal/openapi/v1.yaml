@@ -144,7 +144,7 @@ components:
       example: retrying
     Target: {name: target, in: query, description: 'Prefix of the target URL, as it was sent', schema: {type: string}, example: https://your-app.com/webhook}
     Host: {name: host, in: query, description: 'Exact host of the target, without the port', schema: {type: string, maxLength: 253}, example: your-app.com}
-    TargetContains: {name: target_contains, in: query, description: Text anywhere in the target URL; case-sensitive, schema: {type: string}, example: /webhook}
+    TargetContains: {name: target_contains, in: query, description: 'Text anywhere in the target URL; case-sensitive. Below the scope full, a part of a masked value matches nothing.', schema: {type: string}, example: /webhook}
     PayloadContains:
       name: payload
       in: query

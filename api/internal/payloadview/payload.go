@@ -38,10 +38,13 @@ func Headers(to *web.Caller, headers []engine.Header, redact string) []engine.He
 	return shown
 }
 
-// Body returns the body of a send with these parameters, as it is shown.
-func Body(body []byte, p *engine.Params) []byte {
-	if len(body) > 0 && p.HidesBody() {
+// Body returns the body of a send with these parameters, as a caller may see it.
+func Body(to *web.Caller, body []byte, p *engine.Params) []byte {
+	switch {
+	case len(body) > 0 && p.HidesBody():
 		return redacted(body)
+	case p.CallbackOf != "": // it names the URL of the delivery that it reports
+		return []byte(to.ShowText(string(body), ""))
 	}
 	return body
 }

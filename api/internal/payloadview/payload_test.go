@@ -19,7 +19,7 @@ func TestValuesAreShownMaskedOrRedacted(t *testing.T) {
 		t.Helper()
 		var p engine.Params
 		p.QStash.Redact = redact
-		got := string(Body([]byte("abc"), &p))
+		got := string(Body(&web.Caller{}, []byte("abc"), &p))
 		for _, h := range Headers(&web.Caller{Scope: scope}, headers, redact) {
 			got += " " + h.Value
 		}
@@ -39,11 +39,11 @@ func TestValuesAreShownMaskedOrRedacted(t *testing.T) {
 
 func TestBodyOfQStashCallbackIsRedacted(t *testing.T) {
 	p := engine.Params{CallbackOf: "hr_1"}
-	if got := string(Body([]byte("abc"), &p)); got != "abc" {
+	if got := string(Body(&web.Caller{}, []byte("abc"), &p)); got != "abc" {
 		t.Errorf("a callback of /v1 reads %s", got)
 	}
 	p.QStash.Enabled = true
-	if got := string(Body([]byte("abc"), &p)); got != hashOfABC {
+	if got := string(Body(&web.Caller{}, []byte("abc"), &p)); got != hashOfABC {
 		t.Errorf("a callback of /v2 reads %s", got)
 	}
 }

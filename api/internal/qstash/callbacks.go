@@ -27,7 +27,7 @@ func (d *draft) readCallbackHeader(name, value []byte) (found bool, err error) {
 		}
 		if d.callbacks[i] == nil {
 			d.callbacks[i] = &callbackDraft{draft: d.api.newDraft(d.call, nil)}
-			d.callbacks[i].KeepsMasks = d.KeepsMasks
+			d.callbacks[i].KeepsMasks, d.callbacks[i].StoredURLs = d.KeepsMasks, d.StoredURLs
 		}
 		return true, d.callbacks[i].readOption(string(name), name[len(prefix):], value)
 	}

@@ -37,7 +37,7 @@ type valueSet map[string]bool
 var matchers = map[string]func(*engine.Delivery, valueSet) bool{
 	"messageIds":     func(d *engine.Delivery, v valueSet) bool { return v[messageID(d.ID)] },
 	"dlqIds":         func(d *engine.Delivery, v valueSet) bool { return d.Status.Dead() && v[dlqID(d)] },
-	"url":            func(d *engine.Delivery, v valueSet) bool { return v[d.Target] },
+	"url":            func(d *engine.Delivery, v valueSet) bool { return v[d.Target] || v[weburl.HideSecrets(d.Target)] },
 	"topicName":      func(d *engine.Delivery, v valueSet) bool { return v[d.QStash.Group] },
 	"queueName":      func(d *engine.Delivery, v valueSet) bool { return v[d.Queue] },
 	"scheduleId":     func(d *engine.Delivery, v valueSet) bool { return v[d.ScheduleID] },
@@ -52,7 +52,7 @@ var matchers = map[string]func(*engine.Delivery, valueSet) bool{
 	},
 	"path": func(d *engine.Delivery, v valueSet) bool {
 		u, err := weburl.Parse(d.Target)
-		return err == nil && (v[cmp.Or(u.Path, "/")] || v[u.EscapedPath()])
+		return err == nil && (v[cmp.Or(u.Path, "/")] || v[u.EscapedPath()] || v[weburl.HideSecrets(u.EscapedPath())])
 	},
 }
 
@@ -123,6 +123,9 @@ const defaultCount = 100
 func readBulkFilter(c *web.Call) (*filter, error) {
 	f := &filter{values: map[string]valueSet{}}
 	for name, value := range c.HTTP.QueryArgs().All() {
+		if string(name) == jsondec.CacheParameter {
+			continue
+		}
 		if err := f.set(string(name), string(value)); err != nil {
 			return nil, err
 		}
@@ -134,6 +137,7 @@ func readBulkFilter(c *web.Call) (*filter, error) {
 	in := c.OptionalBody()
 	for name, field := range in.All() {
 		switch {
+		case jsondec.IsMark(name):
 		case !isFilterField(name):
 			in.Check(unknownFilter(name))
 		case field.Raw[0] == '[' && f.valuesOf(name) != nil: // after which an empty list matches nothing

@@ -38,10 +38,10 @@ type endpointJSON struct {
 	URL  string `json:"url"`
 }
 
-func showGroup(g *engine.URLGroup) groupJSON {
+func showGroup(to *web.Caller, g *engine.URLGroup) groupJSON {
 	return groupJSON{
 		Name: g.Name, CreatedAt: g.CreatedAt.UnixMilli(), UpdatedAt: g.UpdatedAt.UnixMilli(),
-		Endpoints: jsonenc.Each(g.Endpoints, func(ep *engine.GroupEndpoint) endpointJSON { return endpointJSON{ep.Name, ep.Target.URL} }),
+		Endpoints: jsonenc.Each(g.Endpoints, func(ep *engine.GroupEndpoint) endpointJSON { return endpointJSON{ep.Name, to.ShowURL(ep.Target.URL)} }),
 	}
 }
 
@@ -53,7 +53,9 @@ func (a *API) listGroups(c *web.Call) error {
 		if err != nil {
 			return err
 		}
-		groups = append(groups, jsonenc.Each(page.Items, showGroup)...)
+		for i := range page.Items {
+			groups = append(groups, showGroup(&c.Caller, &page.Items[i]))
+		}
 		if page.Done {
 			return jsonenc.Respond(c.HTTP, fasthttp.StatusOK, groups)
 		}
@@ -66,7 +68,7 @@ func (a *API) getGroup(c *web.Call) error {
 	if err != nil {
 		return err
 	}
-	return jsonenc.Respond(c.HTTP, fasthttp.StatusOK, showGroup(&g))
+	return jsonenc.Respond(c.HTTP, fasthttp.StatusOK, showGroup(&c.Caller, &g))
 }
 
 // deleteGroup handles DELETE /v2/topics/{name}. Its pending messages are still delivered.
@@ -114,7 +116,7 @@ func (a *API) addEndpoints(c *web.Call) error {
 	if err != nil {
 		return err
 	}
-	return jsonenc.Respond(c.HTTP, fasthttp.StatusOK, showGroup(&g))
+	return jsonenc.Respond(c.HTTP, fasthttp.StatusOK, showGroup(&c.Caller, &g))
 }
 
 // putEndpoint adds or replaces an endpoint. A masked user name and password stand for the stored ones, if
@@ -175,10 +177,12 @@ func names(given engine.GroupEndpoint) func(engine.GroupEndpoint) bool {
 // readEndpoints reads the body {"endpoints":[{"url","name"}]}. Unless they are to be added, they
 // only have to identify stored ones, which the account may no longer be allowed to add.
 func (a *API) readEndpoints(c *web.Call, add bool) (endpoints []engine.GroupEndpoint, err error) {
+	stored, _ := a.Engine.URLGroups().Get(c.Account, c.PathValue("name")) // the change reports any error
 	in := c.Body()
 	in.Field("endpoints").Each("an array of objects", func(item fields.Field) {
 		given := item.Object()
 		ep := engine.GroupEndpoint{Name: given.Field("name").Text(), Target: engine.Target{URL: given.Field("url").Text()}}
+		ep.Target.URL = unmaskURL(&stored, ep)
 		switch {
 		case in.Err() != nil:
 		case add:
@@ -198,6 +202,17 @@ func (a *API) readEndpoints(c *web.Call, add bool) (endpoints []engine.GroupEndp
 	in.Accept(groupMembers...)
 	_, err = in.Finish()
 	return endpoints, err
+}
+
+// unmaskURL returns the stored URL for a masked one that is written back, and otherwise the given one.
+func unmaskURL(g *engine.URLGroup, given engine.GroupEndpoint) string {
+	var urls []string
+	for _, ep := range g.Endpoints {
+		if given.Name == "" || given.Name == ep.Name {
+			urls = append(urls, ep.Target.URL)
+		}
+	}
+	return weburl.Unmask(given.Target.URL, urls...)
 }
 
 // checkEndpoint validates an endpoint's name, and parses its URL like a message's.

@@ -188,7 +188,7 @@ func showLogEntry(c *web.Call, e *logEntry, d *engine.Delivery) logJSON {
 		CallbackHeaders:        showCallbackHeaders(c, d.Callback, d.QStash.Redact),
 		FailureCallbackHeaders: showCallbackHeaders(c, d.FailureCallback, d.QStash.Redact),
 	}
-	v.URL = e.url
+	v.URL = c.Caller.ShowURL(e.url)
 	if !e.next.IsZero() {
 		v.NextDeliveryTime = e.next.UnixMilli()
 	}
@@ -196,7 +196,7 @@ func showLogEntry(c *web.Call, e *logEntry, d *engine.Delivery) logJSON {
 		return v
 	}
 	a := &d.Attempts[e.attempt-1]
-	v.Error, v.ResponseStatus = a.Error, a.HTTPStatus
+	v.Error, v.ResponseStatus = c.Caller.ShowText(a.Error, a.URL), a.HTTPStatus
 	v.ResponseHeaders, v.ResponseBody = showResponse(c, a)
 	v.ResponseHeader = v.ResponseHeaders
 	return v

@@ -10,6 +10,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"github.com/harepost/harepost/api/internal/attemptview"
 	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/payloadview"
 	"github.com/harepost/harepost/api/internal/problem"
@@ -137,7 +138,7 @@ func showEnvelope(c *web.Call, d *engine.Delivery) envelopeJSON {
 		flow.period = cmp.Or(flow.period, time.Second)
 	}
 	v := envelopeJSON{
-		MessageID: messageID(d.ID), URL: d.Target, Method: d.Method, Header: showHeaders(c, d.Headers, d.QStash.Redact),
+		MessageID: messageID(d.ID), URL: c.Caller.ShowURL(d.Target), Method: d.Method, Header: showHeaders(c, d.Headers, d.QStash.Redact),
 		MaxRetries: d.MaxAttempts - 1, RetryDelay: d.RetryDelay, Group: d.QStash.Group, Endpoint: d.QStash.Endpoint,
 		Queue: d.Queue, ScheduleID: d.ScheduleID, CallerIP: d.QStash.CallerIP, Labels: d.Labels,
 		FlowKey: d.FlowKey, Parallelism: flow.parallelism, Rate: flow.rate, Period: int64(flow.period.Seconds()),
@@ -146,10 +147,10 @@ func showEnvelope(c *web.Call, d *engine.Delivery) envelopeJSON {
 		v.Label = d.Labels[0]
 	}
 	if d.Callback != nil {
-		v.Callback = d.Callback.Target.URL
+		v.Callback = c.Caller.ShowURL(d.Callback.Target.URL)
 	}
 	if d.FailureCallback != nil {
-		v.FailureCallback = d.FailureCallback.Target.URL
+		v.FailureCallback = c.Caller.ShowURL(d.FailureCallback.Target.URL)
 	}
 	return v
 }
@@ -200,7 +201,7 @@ func showBody(c *web.Call, body []byte, p *engine.Params) []byte {
 	if c.Caller.NoPayloads {
 		return nil
 	}
-	return payloadview.Body(body, p)
+	return payloadview.Body(&c.Caller, body, p)
 }
 
 // textOrBytes returns data as text if it is UTF-8, and otherwise as bytes, which JSON has in base64.
@@ -215,6 +216,9 @@ func textOrBytes(data []byte) (string, []byte) {
 func showResponse(c *web.Call, a *engine.Attempt) (headers map[string][]string, body []byte) {
 	if c.Caller.NoPayloads {
 		return nil, nil
+	}
+	if c.Caller.HidesURLs() {
+		a = attemptview.WithoutSecrets(a, "")
 	}
 	headers = make(map[string][]string)
 	for name, value := range a.Headers() {

@@ -42,7 +42,7 @@ func (a *API) publishTo(c *web.Call, queue string) error {
 
 // warnOfEndedOriginal warns if a duplicate's first message will not be delivered, and reports whether it has.
 func (a *API) warnOfEndedOriginal(c *web.Call, receipt engine.Receipt) bool {
-	err := a.Sends.CheckOriginal(c.Account, receipt)
+	err := a.Sends.ReportDropped(c.Account, receipt)
 	if err != nil {
 		c.Warn(err.Error())
 	}

@@ -34,8 +34,9 @@ func (a *API) createSchedule(c *web.Call) error {
 	if err := sendreq.CheckScheduleID("Upstash-Schedule-Id", id); err != nil {
 		return err
 	}
+	old, _ := a.Engine.Schedules().Get(a.Context, c.Account, id, engine.ScheduleReadOptions{}) // Update reports any error
 	d := a.newDraft(c, nil)
-	d.scheduled, d.KeepsMasks = true, true
+	d.scheduled, d.KeepsMasks, d.StoredURLs = true, true, sendreq.URLsOf(&old.Send)
 	defer d.Release()
 	if err := d.readRequest(); err != nil {
 		return err
@@ -63,6 +64,10 @@ func (a *API) createSchedule(c *web.Call) error {
 			return nil
 		}
 		hasNewTimes = cron.WithZone(s.Cron, s.Zone) != times
+		if s.Send.Sign && !s.Send.QStash.Enabled {
+			return problem.RefusedValue("Upstash-Schedule-Id", id, "that schedule came from /v1, and its runs would lose their signature; change it there, or delete it first")
+		}
+		send.QStash.Redact = cmp.Or(send.QStash.Redact, s.Send.QStash.Redact)
 		if err := sendreq.KeepMasked(&s.Send, &send); err != nil {
 			return err
 		}
@@ -182,7 +187,7 @@ func showSchedule(c *web.Call, s *engine.Schedule) scheduleJSON {
 		Headers: t.Headers, Body: t.Body, Labels: t.Labels, Params: t.Params, Callback: t.Callback, FailureCallback: t.FailureCallback,
 	})
 	v := scheduleJSON{
-		ID: s.ID, Cron: cron.WithZone(s.Cron, s.Zone), Destination: cmp.Or(t.Target.URL, t.QStash.Group), CreatedAt: s.CreatedAt.UnixMilli(), Paused: s.Paused,
+		ID: s.ID, Cron: cron.WithZone(s.Cron, s.Zone), Destination: cmp.Or(c.Caller.ShowURL(t.Target.URL), t.QStash.Group), CreatedAt: s.CreatedAt.UnixMilli(), Paused: s.Paused,
 		Method: t.Method, Header: m.Header, Body: m.Body, BodyBase64: m.BodyBase64, Retries: t.Policy.MaxAttempts - 1, RetryDelay: t.RetryDelay,
 		Delay: int64(t.Delay.Seconds()), Timeout: int64(t.Policy.Timeout.Seconds()),
 		Callback: m.Callback, CallbackHeader: m.CallbackHeader, FailureCallback: m.FailureCallback, FailureCallbackHeader: m.FailureCallbackHeader,

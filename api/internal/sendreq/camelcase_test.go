@@ -126,8 +126,8 @@ func TestComputedValuesAreReadInEitherSpelling(t *testing.T) {
 	both(`"idempotency_key":12345678901234567890123,"ordering_key":-7,"flow_key":4711.0`, `"idempotency_key":"12345678901234567890123","ordering_key":"-7","flow_key":"4711"`, "")
 
 	// Only in camel case.
-	check(`"notBefore":"2026-06-11T00:00:00.0000000"`, `"not_before":"2026-06-11T00:00:00Z"`, "read as UTC")
-	check(`"expiresAt":"2026-06-11 00:00:00"`, `"expires_at":"2026-06-11T00:00:00Z"`, "read as UTC")
+	mustRefuse(t, with(`"notBefore":"2026-06-11T00:00:00.0000000"`), "not_before")
+	mustRefuse(t, with(`"expiresAt":"2026-06-11 00:00:00"`), "expires_at")
 	check(`"delayMs":"5000"`, `"delay_ms":5000`, "")
 	mustRefuse(t, with(`"not_before":"2026-06-11T00:00:00"`), "not_before")
 	mustRefuse(t, with(`"delivery":{"maxAttempts":2},"delay_ms":"5000"`), "delay_ms")
@@ -139,7 +139,7 @@ func TestComputedValuesAreReadInEitherSpelling(t *testing.T) {
 }
 
 func TestChangeAndScheduleRefuseANegativeDelay(t *testing.T) {
-	_, _, changeErr := newParser().ReadChange(0, []byte(`{"delay_ms":-0.5}`), false, testNow)
+	_, _, changeErr := newParser().ReadChange(0, []byte(`{"delay_ms":-0.5}`), false, "", testNow)
 	r := newParser().Acquire(0, []byte(with(`"delay_ms":-5`)))
 	defer r.Release()
 	if _, scheduleErr := r.DecodeScheduled(testNow, time.Minute); changeErr == nil || scheduleErr == nil {

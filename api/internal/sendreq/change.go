@@ -10,6 +10,7 @@ import (
 	"github.com/harepost/harepost/api/internal/jsondec"
 	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/internal/weburl"
 )
 
 const changeFields = "target, replace_prefix, headers, delivery, delay_ms, not_before, keep_retries, expires_at and replay"
@@ -27,11 +28,11 @@ type changeRequest struct {
 
 // ReadChange decodes and validates a change to an account's deliveries. The result may alias body.
 // An unknown field is an error, because the caller would believe that it was changed.
-// isJob lets the timeout reach JobTimeoutLimit.
-func (p *Parser) ReadChange(account engine.AccountID, body []byte, isJob bool, now time.Time) (engine.Change, jsondec.Warnings, error) {
+// isJob lets the timeout reach JobTimeoutLimit. oldTarget is empty for several deliveries.
+func (p *Parser) ReadChange(account engine.AccountID, body []byte, isJob bool, oldTarget string, now time.Time) (engine.Change, jsondec.Warnings, error) {
 	r := changeRequest{Request: p.Acquire(account, body), isJob: isJob}
 	defer r.Release()
-	r.refusesPastDelay = true
+	r.refusesPastDelay, r.StoredURLs = true, []string{oldTarget}
 	r.change = engine.Change{MaxURLChars: p.Targets.MaxChars, MaxHeaders: p.Headers, MaxHeaderBytes: p.HeadersBytes}
 	err := r.ReadBody(r.readChangeField)
 	if err == nil {
@@ -67,10 +68,15 @@ func (r *changeRequest) readChangeField(name []byte) (err error) {
 		c.Replay, _, err = r.ReadBool("replay")
 		return err
 	}
-	return unknownField(name, "a change has the fields "+changeFields)
+	return r.skipMark(name, "a change has the fields "+changeFields)
 }
 
-func unknownField(name []byte, detail string) error {
+// skipMark refuses an unknown field, unless it is a serializer's mark.
+func (r *changeRequest) skipMark(name []byte, detail string) error {
+	if jsondec.IsMark(string(name)) {
+		_, err := r.Value()
+		return err
+	}
 	return &problem.Problem{Status: fasthttp.StatusBadRequest, Message: "unknown field " + problem.Quote(name), Detail: detail}
 }
 
@@ -81,7 +87,7 @@ func (r *changeRequest) readPrefixField(name []byte) (err error) {
 	case "to":
 		r.to, _, err = r.ReadString("replace_prefix.to")
 	default:
-		err = unknownField(name, "replace_prefix has the fields from and to")
+		err = r.skipMark(name, "replace_prefix has the fields from and to")
 	}
 	return err
 }
@@ -113,7 +119,7 @@ func (r *changeRequest) readChangedPolicyField(name []byte) error {
 		}
 		return r.readPolicyField(name)
 	}
-	return unknownField(name, "delivery has the fields max_attempts, backoff, base_delay_ms, max_delay_ms, jitter, timeout_ms, respect_retry_after and retry_on")
+	return r.skipMark(name, "delivery has the fields max_attempts, backoff, base_delay_ms, max_delay_ms, jitter, timeout_ms, respect_retry_after and retry_on")
 }
 
 // finishChange checks the fields that depend on each other.
@@ -148,6 +154,8 @@ func (r *changeRequest) setNewTarget() (err error) {
 	switch {
 	case r.hasTarget && r.hasPrefix:
 		return problem.Refused("replace_prefix", "there is a target beside it; give one of them")
+	case r.hasTarget && hasMaskedUser(alias(r.target)) && weburl.Unmask(alias(r.target), r.StoredURLs...) == r.StoredURLs[0]:
+		return nil // it is written back
 	case r.hasTarget:
 		c.Target, err = r.parseNewTarget("target", alias(r.target))
 		return err

@@ -14,7 +14,7 @@ import (
 )
 
 // This file reads delays, times and keys as programs compute them. Camel case is what a serializer
-// writes by default, so there a quoted number and a time without a zone are read too.
+// writes by default, so there a quoted number is read too.
 
 var (
 	quotedNumber = regexp.MustCompile(`^"-?\d+(\.\d+)?"$`)
@@ -57,11 +57,8 @@ func (r *Request) readDate(field string) (time.Time, error) {
 	}
 	t, err := jsondec.ParseTime(field, alias(v))
 	if err != nil && r.isCamelCase {
-		if inUTC, err := pasted.Time(alias(v), time.UTC); err == nil {
-			if !inUTC.IsZero() { // which is how .NET writes an unset time
-				r.Warn(field + " has no time zone, and is read as UTC: add Z or an offset")
-			}
-			return inUTC, nil
+		if unset, err := pasted.Time(alias(v), time.UTC); err == nil && unset.IsZero() { // as .NET writes it
+			return unset, nil
 		}
 	}
 	return t, err

@@ -139,6 +139,6 @@ func TestBodyGetsTheTypeOfJSONOrElseAWarning(t *testing.T) {
 	f(`"body":""`, "", "")
 	f(`"body":"{}","headers":{"Content-Type":"text/plain"}`, "text/plain", "")
 	f(form+`"body":"a=1"`, "application/x-www-form-urlencoded", "")
-	f(form+`"body":{"a":1}`, "application/x-www-form-urlencoded", "a form's")
+	mustRefuse(t, with(form+`"body":{"a":1}`), "body")
 	f(form+`"body":"[1]"`, "application/x-www-form-urlencoded", "a form's")
 }

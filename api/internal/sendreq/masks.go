@@ -9,6 +9,7 @@ import (
 
 	"github.com/harepost/harepost/api/internal/payloadview"
 	"github.com/harepost/harepost/api/internal/problem"
+	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/internal/weburl"
 )
@@ -29,6 +30,17 @@ func hasMaskedUser(url string) bool {
 	return strings.HasPrefix(rest, weburl.Masked+"@")
 }
 
+// URLsOf returns the Request.StoredURLs of a schedule's send.
+func URLsOf(s *engine.ScheduledSend) []string {
+	urls := []string{s.Target.URL}
+	for _, callback := range []*engine.Callback{s.Callback, s.FailureCallback} {
+		if callback != nil {
+			urls = append(urls, callback.Target.URL)
+		}
+	}
+	return urls
+}
+
 // CheckBody refuses a body that is a mask.
 func (r *Request) CheckBody() error {
 	if payloadview.IsRedacted(alias(r.Send.Body)) && !r.KeepsMasks {
@@ -45,7 +57,7 @@ func KeepMasked(old, send *engine.ScheduledSend) error {
 	staysRedacted := old.QStash.Redact == "" || old.QStash.Redact == send.QStash.Redact // or the kept value could be read
 	mayKeep := staysRedacted && isSameOrigin(&old.Target, &send.Target) && old.QStash.Group == send.QStash.Group
 	if payloadview.IsRedacted(alias(send.Body)) {
-		if !mayKeep || !bytes.Equal(send.Body, payloadview.Body(old.Body, &old.Params)) {
+		if !mayKeep || !bytes.Equal(send.Body, payloadview.Body(&web.Caller{}, old.Body, &old.Params)) {
 			return errMaskedBody
 		}
 		send.Body = old.Body

@@ -3,6 +3,7 @@ package sendreq
 import (
 	"context"
 	"hash/maphash"
+	"slices"
 	"sync"
 	"time"
 
@@ -77,7 +78,7 @@ func (p *Parser) CheckOriginal(account engine.AccountID, receipt engine.Receipt)
 		return nil
 	}
 	d, err := p.Engine.Delivery(context.Background(), account, receipt.ID, engine.ReadOptions{})
-	if err != nil || !d.Status.Final() || d.Status == engine.StatusDelivered {
+	if err != nil || !d.Status.Final() || d.Status == engine.StatusDelivered || slices.ContainsFunc(d.Attempts, engine.Attempt.Succeeded) {
 		return nil // an error must not fail a send that is accepted
 	}
 	end := "has failed"
@@ -90,6 +91,15 @@ func (p *Parser) CheckOriginal(account engine.AccountID, receipt engine.Receipt)
 		Detail:  "this is a duplicate of " + receipt.ID.String() + ", which " + end + "; send it with a new key, or replay that delivery",
 		Fields:  originalJSON{receipt.ID.String()},
 	}
+}
+
+// ReportDropped is CheckOriginal for a sender that cannot be refused. It counts and logs the loss.
+func (p *Parser) ReportDropped(account engine.AccountID, receipt engine.Receipt) error {
+	err := p.CheckOriginal(account, receipt)
+	if err != nil {
+		p.Engine.NoteDroppedDuplicate(account, receipt.ID)
+	}
+	return err
 }
 
 // originalJSON has no queue_id, by which a program may recognize an accepted item of a batch.

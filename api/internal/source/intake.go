@@ -124,7 +124,7 @@ func (in *intake) accept(ctx context.Context, batch []item) (v verdict, err erro
 		switch it.outcome, p = in.judge(failure); {
 		case it.outcome == accepted:
 			v.accepted++
-			in.warnOfSend(requests[i].Send, now, &v)
+			in.warnOfSend(requests[i].Send, requests[i].Accepted, &v)
 		case it.outcome == refused && certain:
 			it.reason, v.refused = reasonOf(p), v.refused+1
 		default:
@@ -141,12 +141,15 @@ func (in *intake) accept(ctx context.Context, batch []item) (v verdict, err erro
 }
 
 // warnOfSend checks the idempotency key of an accepted send. s is nil for a message.
-func (in *intake) warnOfSend(s *engine.Send, now time.Time, v *verdict) {
+func (in *intake) warnOfSend(s *engine.Send, receipt engine.Receipt, v *verdict) {
 	if s == nil {
 		return
 	}
 	w := jsondec.Warnings{Limit: 1}
-	in.sends.WarnOfReusedKey(in.call.Account, s, engine.Receipt{CreatedAt: now}, &w)
+	in.sends.WarnOfReusedKey(in.call.Account, s, receipt, &w)
+	if err := in.sends.ReportDropped(in.call.Account, receipt); err != nil {
+		w.Warn(err.Error())
+	}
 	if len(w.List) > 0 {
 		v.warning, v.warnedKey = w.List[0], s.IdempotencyKey
 	}

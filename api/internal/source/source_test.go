@@ -201,6 +201,24 @@ func TestReusedKeyWithAnotherBodyIsLogged(t *testing.T) {
 	}
 }
 
+func TestDuplicateOfACanceledSendIsLogged(t *testing.T) {
+	s := openShop(t)
+	var log strings.Builder
+	s.log = slog.New(slog.NewTextHandler(&log, nil))
+	for i := range 3 {
+		if i == 2 {
+			pending, err := s.env.Engine.Deliveries().List(s.account, engine.Filter{}, engine.DeliveryID{}, 1)
+			must.NoError(t, err)
+			_, err = s.env.Engine.Jobs().Cancel(t.Context(), s.account, pending.Deliveries[0].ID)
+			must.NoError(t, err)
+		}
+		s.insert("", send+"}")
+		s.table.rows[0].key = "k"
+		s.drain()
+		must.Equal(t, "a warning", strings.Contains(log.String(), "nothing will be sent"), i == 2)
+	}
+}
+
 // The first message is stored as release 0.3.0 does it: under the hash of only its key and application.
 func TestDifferentMessageUnderAUsedKeyIsRefused(t *testing.T) {
 	s := openShop(t)

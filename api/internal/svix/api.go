@@ -275,7 +275,8 @@ func (a *API) handle(c *rest.Call, h rest.Handler) error {
 	case c.Idempotency == nil:
 		return callHandler(c, h)
 	}
-	return a.replays.Once(c.Call, web.Repeatable{Owner: c.Account, Hash: *c.Idempotency}, func() (store bool, err error) {
+	c.BodyDigest = bodyDigest(c)
+	return a.replays.Once(c.Call, web.Repeatable{Owner: c.Account, Hash: *c.Idempotency, Digest: c.BodyDigest}, func() (store bool, err error) {
 		err = callHandler(c, h)
 		// A customer's request that has changed nothing has not passed the budget, so it stores nothing.
 		return !c.ResponseStored && !(c.Reads && c.ByCustomer()), err

@@ -91,7 +91,7 @@ type importResultJSON struct {
 	Data importJSON `json:"data"`
 }
 
-func respondWithImport(c *rest.Call, types []fanout.EventType, changes fanout.TypeChanges, isDry bool) error {
+func respondWithImport(c *rest.Call, types []fanout.ImportedType, changes fanout.TypeChanges, isDry bool) error {
 	out := importJSON{
 		Modified: slices.Concat(changes.Created, changes.Updated, changes.Archived),
 		Created:  changes.Created, Updated: changes.Updated, Archived: changes.Archived,
@@ -105,7 +105,7 @@ func respondWithImport(c *rest.Call, types []fanout.EventType, changes fanout.Ty
 		out.ToModify = []importedJSON{}
 		size := 0
 		for i := range types {
-			t := &types[i]
+			t := &types[i].EventType
 			if _, modified := slices.BinarySearch(out.Modified, t.Name); modified {
 				out.ToModify, size = append(out.ToModify, showImported(t)), size+len(t.Schemas)+len(t.Description)
 			}

@@ -54,6 +54,7 @@ type Caller struct {
 
 	Scope      Scope
 	NoPayloads bool // barred from payloads and from receivers' responses
+	NoSecrets  bool // a portal token that may not see its endpoints' secrets
 	Kind       CallerKind
 	App        fanout.ID // of a portal token
 }

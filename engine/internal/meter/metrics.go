@@ -9,6 +9,7 @@ import (
 
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/job"
+	"github.com/harepost/harepost/internal/metricdoc"
 	"github.com/harepost/harepost/internal/script"
 	"github.com/harepost/harepost/wal"
 )
@@ -19,14 +20,16 @@ type Metrics struct {
 
 	Accepted   *metrics.Counter
 	Duplicates *metrics.Counter
-	refusals   [RefusedInvalid + 1]*metrics.Counter
-	attempts   [delivery.OutcomeRejected + 1]*metrics.Counter
-	finished   [delivery.Canceled + 1]*metrics.Counter
-	control    [job.Change + 1]struct{ changed, skipped *metrics.Counter }
-	dropped    [DroppedBodies + 1]struct{ passes, bytes *metrics.Counter }
-	overBudget [len(budgetParts)]*metrics.Counter
-	InFlight   atomic.Int64
-	Dead       atomic.Int64 // dead letters and rejected deliveries, excluding the operator's events and customers' messages
+
+	DroppedDuplicates *metrics.Counter // see Engine.NoteDroppedDuplicate
+	refusals          [RefusedInvalid + 1]*metrics.Counter
+	attempts          [delivery.OutcomeRejected + 1]*metrics.Counter
+	finished          [delivery.Canceled + 1]*metrics.Counter
+	control           [job.Change + 1]struct{ changed, skipped *metrics.Counter }
+	dropped           [DroppedBodies + 1]struct{ passes, bytes *metrics.Counter }
+	overBudget        [len(budgetParts)]*metrics.Counter
+	InFlight          atomic.Int64
+	Dead              atomic.Int64 // dead letters and rejected deliveries, excluding the operator's events and customers' messages
 
 	Messages          *metrics.Counter
 	MessageDeliveries *metrics.Counter
@@ -99,13 +102,14 @@ var (
 func New() *Metrics {
 	set := metrics.NewSet()
 	m := &Metrics{
-		Set:            set,
-		Accepted:       set.NewCounter("harepost_sends_accepted_total"),
-		Duplicates:     set.NewCounter("harepost_sends_duplicate_total"),
-		attemptSeconds: set.NewPrometheusHistogramExt("harepost_attempt_duration_seconds", secondsBuckets),
-		syncSeconds:    set.NewPrometheusHistogramExt("harepost_log_sync_duration_seconds", syncBuckets),
-		commitEntries:  set.NewPrometheusHistogramExt("harepost_log_commit_entries", commitEntryBuckets),
-		commitBytes:    set.NewPrometheusHistogramExt("harepost_log_commit_bytes", commitBytesBuckets),
+		Set:               set,
+		Accepted:          set.NewCounter("harepost_sends_accepted_total"),
+		Duplicates:        set.NewCounter("harepost_sends_duplicate_total"),
+		DroppedDuplicates: set.NewCounter("harepost_sends_duplicate_dropped_total"),
+		attemptSeconds:    set.NewPrometheusHistogramExt("harepost_attempt_duration_seconds", secondsBuckets),
+		syncSeconds:       set.NewPrometheusHistogramExt("harepost_log_sync_duration_seconds", syncBuckets),
+		commitEntries:     set.NewPrometheusHistogramExt("harepost_log_commit_entries", commitEntryBuckets),
+		commitBytes:       set.NewPrometheusHistogramExt("harepost_log_commit_bytes", commitBytesBuckets),
 
 		Messages:          set.NewCounter("harepost_messages_accepted_total"),
 		MessageDeliveries: set.NewCounter("harepost_message_deliveries_total"),
@@ -134,24 +138,24 @@ func New() *Metrics {
 		resent:       set.NewCounter("harepost_requests_resent_total"),
 	}
 	for r, word := range [...]string{RefusedRate: "rate_limit", RefusedTarget: "target", RefusedSuspended: "suspended", RefusedOverload: "overload", RefusedStorage: "storage", RefusedInvalid: "invalid"} {
-		m.refusals[r] = set.NewCounter(fmt.Sprintf(`harepost_sends_refused_total{reason=%q}`, word))
+		m.refusals[r] = set.NewCounter(fmt.Sprintf(`harepost_sends_refused_total{reason=%s}`, metricdoc.Label(word)))
 	}
 	for o := delivery.OutcomeDelivered; o <= delivery.OutcomeRejected; o++ {
-		m.attempts[o] = set.NewCounter(fmt.Sprintf(`harepost_attempts_total{outcome=%q}`, o))
+		m.attempts[o] = set.NewCounter(fmt.Sprintf(`harepost_attempts_total{outcome=%s}`, metricdoc.Label(o)))
 	}
 	for s := delivery.Delivered; s <= delivery.Canceled; s++ {
-		m.finished[s] = set.NewCounter(fmt.Sprintf(`harepost_deliveries_finished_total{status=%q}`, s))
+		m.finished[s] = set.NewCounter(fmt.Sprintf(`harepost_deliveries_finished_total{status=%s}`, metricdoc.Label(s)))
 	}
 	for _, k := range []job.Kind{job.Replay, job.Cancel, job.Purge, job.Change} {
-		m.control[k].changed = set.NewCounter(fmt.Sprintf(`harepost_deliveries_controlled_total{kind=%q,result="changed"}`, k))
-		m.control[k].skipped = set.NewCounter(fmt.Sprintf(`harepost_deliveries_controlled_total{kind=%q,result="skipped"}`, k))
+		m.control[k].changed = set.NewCounter(fmt.Sprintf(`harepost_deliveries_controlled_total{kind=%s,result="changed"}`, metricdoc.Label(k)))
+		m.control[k].skipped = set.NewCounter(fmt.Sprintf(`harepost_deliveries_controlled_total{kind=%s,result="skipped"}`, metricdoc.Label(k)))
 	}
 	for r, word := range [...]string{DroppedForAge: "age", DroppedForSize: "size", DroppedBodies: "body_age"} {
-		m.dropped[r].passes = set.NewCounter(fmt.Sprintf(`harepost_retention_passes_total{reason=%q}`, word))
-		m.dropped[r].bytes = set.NewCounter(fmt.Sprintf(`harepost_retention_dropped_bytes_total{reason=%q}`, word))
+		m.dropped[r].passes = set.NewCounter(fmt.Sprintf(`harepost_retention_passes_total{reason=%s}`, metricdoc.Label(word)))
+		m.dropped[r].bytes = set.NewCounter(fmt.Sprintf(`harepost_retention_dropped_bytes_total{reason=%s}`, metricdoc.Label(word)))
 	}
 	for p, word := range budgetParts {
-		m.overBudget[p] = set.NewCounter(fmt.Sprintf(`harepost_customer_budget_exceeded_total{part=%q}`, word))
+		m.overBudget[p] = set.NewCounter(fmt.Sprintf(`harepost_customer_budget_exceeded_total{part=%s}`, metricdoc.Label(word)))
 	}
 	return m
 }

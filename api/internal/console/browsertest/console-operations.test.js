@@ -98,8 +98,8 @@ test("the overview counts the deliveries of the chosen account", async (t) => {
   await see(page, /Free space\d/);
   await checkPage(page, "console-overview");
   assert.equal(await link(page, "Last hour").getAttribute("aria-current"), "true", "it has all the traffic");
-  const firstColumn = page.getByRole("img", { name: "Deliveries per minute" }).locator("title").first();
-  assert.match(await firstColumn.textContent(), /Accepted: [1-6]/);
+  const columns = await page.getByRole("img", { name: "Deliveries per minute" }).locator("title").allTextContents();
+  assert.match(columns.slice(-2).join(), /Accepted: [1-6]/, "no future minutes follow the traffic");
   for (const [period, unit, buckets] of [["24 hours", "hour", 24], ["hour", "minute", 60], ["7 days", "6 hours", 28]]) {
     await follow(link(page, `Last ${period}`));
     await see(page, /^Accepted6\D.*Delivered3\D/);

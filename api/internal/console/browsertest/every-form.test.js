@@ -47,7 +47,7 @@ async function everyForm({ api, id: account }) {
   const credential = (client_id) => ({ origins: [url], oauth: { token_url: url, client_id, client_secret: "hush" } });
   const rules = (header) => ({ check: "token", header });
   const inbox = await api("POST", "/api/v1/inbox", { uid: "own", provider: "custom", rules: rules("X-First") });
-  const { queue_id: send } = await api("POST", "/v1/send", { target: `${url}/first`, flow: { key: "sms" }, ...HOUR });
+  const { queue_id: send } = await api("POST", "/v1/send", { target: `${url}/first`, flow_key: "sms", ...HOUR });
   await api("POST", "/api/v1/event-type", { name: "paid", description: "" });
   await api("PUT", "/v1/credentials/erp", credential("first"));
   await api("PUT", "/v1/schedules/sync", { cron: YEARLY, send: { target: url, body: "first" } });

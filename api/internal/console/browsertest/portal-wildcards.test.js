@@ -49,5 +49,5 @@ test("a narrower group warns only of the waiting messages outside it", async (t)
   assert(!await field(page, "order.paid").isChecked());
   await field(page, "order.item.*").check();
   await press(page, "Save");
-  await see(page.getByRole("dialog"), "1 waiting message will fail");
+  await see(page.getByRole("dialog"), "1 waiting message will be canceled");
 });

@@ -36,7 +36,7 @@ type reader struct {
 }
 
 // EventTypes returns an event type for each entry of "webhooks" and "x-webhooks", sorted by name.
-func EventTypes(text []byte) ([]fanout.EventType, error) {
+func EventTypes(text []byte) ([]fanout.ImportedType, error) {
 	text, err := textfile.UTF8(text)
 	if err != nil {
 		return nil, err
@@ -50,7 +50,7 @@ func EventTypes(text []byte) ([]fanout.EventType, error) {
 	if err != nil {
 		return nil, err
 	}
-	types, names, size := make([]fanout.EventType, 0, len(webhooks)), make(map[string]bool), 0
+	types, names, size := make([]fanout.ImportedType, 0, len(webhooks)), make(map[string]bool), 0
 	for _, webhook := range webhooks {
 		t, err := r.eventType(webhook)
 		if err != nil {
@@ -64,7 +64,7 @@ func EventTypes(text []byte) ([]fanout.EventType, error) {
 		}
 		types, names[t.Name] = append(types, t), true
 	}
-	slices.SortFunc(types, func(a, b fanout.EventType) int { return strings.Compare(a.Name, b.Name) })
+	slices.SortFunc(types, func(a, b fanout.ImportedType) int { return strings.Compare(a.Name, b.Name) })
 	return types, nil
 }
 
@@ -102,7 +102,7 @@ func operationOf(item *value) (operation *value) {
 	return operation
 }
 
-func (r *reader) eventType(webhook member) (t fanout.EventType, err error) {
+func (r *reader) eventType(webhook member) (t fanout.ImportedType, err error) {
 	item, err := r.follow(webhook.value)
 	if err != nil {
 		return t, err
@@ -161,7 +161,7 @@ func descriptionOf(objects ...*value) (string, error) {
 
 // readMarks reads "deprecated" and Svix's extensions. A wrong flag is an error, because ignoring it
 // would show the type to every customer.
-func readMarks(t *fanout.EventType, operation, item *value) error {
+func readMarks(t *fanout.ImportedType, operation, item *value) error {
 	get := func(name string) *value { return cmp.Or(operation.given(name), item.given(name)) }
 	if v := get("deprecated"); v != nil {
 		if t.Deprecated = v.is('t'); !t.Deprecated && !v.is('f') {
@@ -175,7 +175,7 @@ func readMarks(t *fanout.EventType, operation, item *value) error {
 		}
 	}
 	v := cmp.Or(get("x-svix-feature-flags"), get("x-svix-feature-flag"))
-	if v == nil {
+	if t.KeepsFlags = v == nil; t.KeepsFlags {
 		return nil
 	}
 	items := []member{{value: v}}

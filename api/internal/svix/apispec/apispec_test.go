@@ -15,13 +15,16 @@ import (
 	"github.com/harepost/harepost/engine/fanout"
 )
 
-func mustRead(t *testing.T, text string) []fanout.EventType {
+func mustRead(t *testing.T, text string) (plain []fanout.EventType) {
 	t.Helper()
 	types, err := EventTypes([]byte(text))
 	if err != nil {
 		t.Fatalf("%.200s: %v", text, err)
 	}
-	return types
+	for _, imported := range types {
+		plain = append(plain, imported.EventType)
+	}
+	return plain
 }
 
 // withBody returns a document of one line, whose only webhook has a media type. More members may follow.
@@ -98,8 +101,8 @@ func TestWebhooksBecomeEventTypesHoweverTheFileIsSaved(t *testing.T) {
 		"plain": shopYAML, "mark": "\ufeff" + shopYAML, "CRLF": strings.ReplaceAll(shopYAML, "\n", "\r\n"), "UTF-16": string(wide),
 		"markers": "%YAML 1.2\n---\n" + shopYAML + "...\n", "separator": "---\n" + shopYAML + "---\n",
 	} {
-		if got, err := EventTypes([]byte(text)); err != nil || !reflect.DeepEqual(got, shopTypes) {
-			t.Errorf("%s: got %+v, %v, want %+v", name, got, err, shopTypes)
+		if got := mustRead(t, text); !reflect.DeepEqual(got, shopTypes) {
+			t.Errorf("%s: got %+v, want %+v", name, got, shopTypes)
 		}
 	}
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/internal/credential"
 	"github.com/harepost/harepost/internal/targeturl"
+	"github.com/harepost/harepost/internal/weburl"
 )
 
 // getSetting returns the handler that responds with a setting, or with 404 if the endpoint lacks it.
@@ -78,12 +79,12 @@ type oauthConfigJSON struct {
 	ByCustomer bool `json:"byCustomer,omitzero" schema:"examples: [true]"`
 }
 
-func showOAuth(_ *rest.Call, e *fanout.Endpoint) *oauthConfigJSON {
+func showOAuth(c *rest.Call, e *fanout.Endpoint) *oauthConfigJSON {
 	o := e.Credential.OAuth
 	if o == nil {
 		return nil
 	}
-	v := oauthJSON(credentialview.ShowOAuth(o))
+	v := oauthJSON(credentialview.ShowOAuth(&c.Caller, o))
 	v.GrantType, v.AuthMethod = credential.CamelCase(v.GrantType), credential.CamelCase(v.AuthMethod)
 	return &oauthConfigJSON{v, (*jwtJSON)(credentialview.ShowJWT(o)), o.Origins, o.ByCustomer}
 }
@@ -99,6 +100,9 @@ func putOAuth(c *rest.Call) error {
 			return err
 		}
 		old := e.Credential.OAuth
+		if old != nil {
+			given.TokenURL = weburl.Unmask(given.TokenURL, old.TokenURL.URL)
+		}
 		e.Credential.OAuth, err = credential.NewOAuth(given, origins, byCustomer, func(raw string) (targeturl.Target, error) {
 			t, userInfo, reason := checkURL(c, raw)
 			if userInfo != "" {

@@ -1,6 +1,8 @@
 package endpoints
 
 import (
+	"bytes"
+
 	"github.com/harepost/harepost/api/internal/svix/rest"
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/engine/fanout"
@@ -38,6 +40,8 @@ func (r reach) check(c *rest.Call, e *fanout.Endpoint) error {
 		return nil
 	case c.ByCustomer():
 		return rest.Invalid(public, "body", "url")
+	case isRestricted && bytes.HasPrefix(c.HTTP.UserAgent(), []byte("svix-")): // its libraries send only the fields that they know
+		return rest.Invalid(public+"; if the URL is your own, save it with --trust-target of `harepost endpoints create` or `harepost endpoints update`", "body", "url")
 	case isRestricted:
 		return rest.Invalid(public+`; if the URL is your own, approve it with "trustUrl":true, or --trust-target on the command line`, "body", "url")
 	}

@@ -184,6 +184,6 @@ func simulateTransformation(c *rest.Call, e *fanout.Endpoint) error {
 		out.UserInfo = weburl.Masked
 	}
 	return jsonenc.Respond(c.HTTP, fasthttp.StatusOK, transformedJSON{
-		joinURL(out.Target.URL, out.UserInfo), out.Method, string(out.Body), out.Cancel, out.Headers, out.Moved, out.Logs, out.Warnings,
+		c.Caller.ShowURL(joinURL(out.Target.URL, out.UserInfo)), out.Method, string(out.Body), out.Cancel, out.Headers, out.Moved, out.Logs, out.Warnings,
 	})
 }

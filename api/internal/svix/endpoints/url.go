@@ -22,7 +22,12 @@ func readURL(c *rest.Call, f fields.Field) (t engine.Target, userInfo string) {
 	if !f.Given() {
 		return t, ""
 	}
-	t, userInfo, reason := checkURL(c, f.Text())
+	raw := f.Text()
+	if strings.Contains(raw, weburl.Masked) && c.PathValue("endpoint") != "" {
+		stored, _ := Find(c) // the change reports any error
+		raw = weburl.Unmask(raw, withMaskedUser(&stored))
+	}
+	t, userInfo, reason := checkURL(c, raw)
 	if reason != "" {
 		f.Fail(reason)
 	}
@@ -91,10 +96,17 @@ func joinURL(url, userInfo string) string {
 
 // shownURL returns the URL of e as the caller may see it.
 func shownURL(c *rest.Call, e *fanout.Endpoint) string {
-	if e.UserInfo != "" && !c.May(rest.ViewEndpointSecret) {
-		return joinURL(e.Target.URL, weburl.Masked)
+	if c.May(rest.ViewEndpointSecret) {
+		return joinURL(e.Target.URL, e.UserInfo)
 	}
-	return joinURL(e.Target.URL, e.UserInfo)
+	return c.Caller.ShowURL(withMaskedUser(e))
+}
+
+func withMaskedUser(e *fanout.Endpoint) string {
+	if e.UserInfo == "" {
+		return e.Target.URL
+	}
+	return joinURL(e.Target.URL, weburl.Masked)
 }
 
 // setURL changes the URL of e. A masked URL that is sent back unchanged keeps its credentials.

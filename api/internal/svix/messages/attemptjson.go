@@ -149,7 +149,7 @@ func showAttempt(c *rest.Call, a *fanout.Attempt, shown content) attemptJSON {
 	}
 	v := attemptJSON{
 		ID: fanout.AttemptPrefix.Format(a.ID), MessageID: fanout.MessagePrefix.Format(a.Message),
-		Endpoint: fanout.EndpointPrefix.Format(a.Endpoint), Timestamp: rest.Time(a.ID.Time()), URL: a.URL,
+		Endpoint: fanout.EndpointPrefix.Format(a.Endpoint), Timestamp: rest.Time(a.ID.Time()), URL: c.Caller.ShowURL(a.URL),
 		statusJSON: statusJSON{a.Status, statusTexts[a.Status]}, HTTPStatus: a.HTTPStatus, Duration: a.Duration.Milliseconds(),
 		Resent: record.Timing.Resent, Test: a.Test,
 		detailsJSON: jsonenc.If(made.Number != 0, detailsJSON{record, rest.Time(made.StartedAt), rest.Time(made.NextAttemptAt)}),
@@ -160,6 +160,7 @@ func showAttempt(c *rest.Call, a *fanout.Attempt, shown content) attemptJSON {
 	}
 	if a.Request != nil && shown == withContent {
 		v.Request = showRequest(a, readsScript)
+		v.Request.URL = c.Caller.ShowURL(v.Request.URL)
 		v.URL = v.Request.URL
 	}
 	switch {

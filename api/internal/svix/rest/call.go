@@ -34,6 +34,7 @@ type Call struct {
 	// Idempotency identifies the request if it is a POST with an Idempotency-Key, and is nil
 	// otherwise.
 	Idempotency *[16]byte
+	BodyDigest  *[web.DigestBytes]byte // see web.Repeatable
 
 	// ResponseStored means that the handler's command included the response, or that none needs to be
 	// stored; see CreatedReply.

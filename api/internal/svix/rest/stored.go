@@ -15,6 +15,6 @@ func CreatedReply[T, V any](c *Call, view func(*T) V) *fanout.Reply[T] {
 		return nil
 	}
 	return &fanout.Reply[T]{Hash: *c.Idempotency, Encode: func(created *T) []byte {
-		return web.EncodeStored(fasthttp.StatusCreated, jsonenc.Append(nil, view(created)))
+		return web.EncodeStored(c.BodyDigest, fasthttp.StatusCreated, jsonenc.Append(nil, view(created)))
 	}}
 }

@@ -31,11 +31,12 @@ var jobsRoute = remote.At("/v1/jobs")
 
 var jobView = view.View[client.Job]{
 	Text:    printJob,
-	Columns: []string{"ID", "KIND", "STATUS", "MATCHED", "DONE", "SKIPPED", "CREATED"},
+	Columns: []string{"ID", "KIND", "STATUS", "MATCHED", "DONE", "SKIPPED", "FAILED", "CREATED"},
 	Row: func(p terminal.Painter, j client.Job) []terminal.Cell {
 		return []terminal.Cell{
 			terminal.Plain(j.JobID), terminal.Plain(kindText(j)), terminal.Painted(statusText(j), p.Status), terminal.Plain(matchedText(j.Matched)),
-			terminal.Plain(terminal.CountText(j.Done)), terminal.Plain(terminal.CountText(j.Skipped)), terminal.Plain(terminal.TimeText(&j.CreatedAt)),
+			terminal.Plain(terminal.CountText(j.Done)), terminal.Plain(terminal.CountText(j.Skipped)), terminal.Plain(failedText(j)),
+			terminal.Plain(terminal.TimeText(&j.CreatedAt)),
 		}
 	},
 }
@@ -47,6 +48,17 @@ type jobsListCmd struct {
 // Run lists the jobs.
 func (c *jobsListCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	return jobView.List(sh, api, jobsRoute)
+}
+
+// failedText returns how many of a job's attempts have failed.
+func failedText(j client.Job) string {
+	switch {
+	case j.Attempts != nil:
+		return terminal.CountText(j.Attempts.Failed)
+	case j.Done > 0 && asksForAttempts(j):
+		return "not known"
+	}
+	return "-"
 }
 
 // kindText returns a job's kind, or names the queue that it deletes.

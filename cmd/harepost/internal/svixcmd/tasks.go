@@ -112,7 +112,7 @@ func (c *endpointsRecoverCmd) Run(sh *terminal.Shell, api *remote.Session) error
 type endpointsReplayMissingCmd struct {
 	taskArgs    `embed:""`
 	periodFlags `embed:""`
-	CatchUp     bool `name:"catch-up" help:"Send instead all that has not arrived because the endpoint was disabled or has failed, except what was skipped or canceled on purpose."`
+	CatchUp     bool `name:"catch-up" help:"Send instead all that has not arrived because the endpoint was disabled, has failed or had dropped its subscription. It leaves out what was skipped or canceled by name."`
 }
 
 // Help returns the text that kong shows below the usage line.
@@ -132,7 +132,7 @@ func (c *endpointsReplayMissingCmd) Run(sh *terminal.Shell, api *remote.Session)
 type endpointsBulkReplayCmd struct {
 	taskArgs    `embed:""`
 	filterFlags `embed:""`
-	Status      string `name:"status" enum:",success,fail,sending" default:"" placeholder:"STATUS" help:"Only messages with this status at the endpoint: success, fail or sending."`
+	Status      string `name:"status" enum:",success,fail,sending,canceled" default:"" placeholder:"STATUS" help:"Only messages with this status at the endpoint: success, fail, sending or canceled."`
 	Response    string `name:"response" enum:",none,1xx,2xx,3xx,4xx,5xx" default:"" placeholder:"CLASS" help:"Only messages whose last attempt got this response: 1xx to 5xx, or none."`
 }
 
@@ -153,7 +153,7 @@ func (c *endpointsBulkReplayCmd) Run(sh *terminal.Shell, api *remote.Session) er
 	if c.Tag != "" {
 		body["tag"] = c.Tag
 	}
-	if status, given := map[string]fanout.Status{"success": fanout.Success, "fail": fanout.Fail, "sending": fanout.Sending}[c.Status]; given {
+	if status, given := map[string]fanout.Status{"success": fanout.Success, "fail": fanout.Fail, "sending": fanout.Sending, "canceled": fanout.Canceled}[c.Status]; given {
 		body["status"] = status
 	}
 	if class, given := map[string]int{"none": 0, "1xx": 100, "2xx": 200, "3xx": 300, "4xx": 400, "5xx": 500}[c.Response]; given {

@@ -93,7 +93,8 @@ func TestCase06GetIfExistsReturnsApplicationUnchanged(t *testing.T) {
 func TestCase07IdempotencyKeyCreatesOneApplication(t *testing.T) {
 	_, org := serve(t)
 	first := org.Keyed("a").Post("/app", `{"name":"First"}`).Is(201)
-	must.Equal(t, "replayed body", org.Keyed("a").Post("/app", `{"name":"Second"}`).Is(201).Body, first.Body)
+	must.Equal(t, "replayed body", org.Keyed("a").Post("/app", `{"name":"First"}`).Is(201).Body, first.Body)
+	org.Keyed("a").Post("/app", `{"name":"Second"}`).Is(409) // Svix's server replays the first response
 	second := org.Keyed("b").NewApp()
 	org.Read("/app").Lists(first.Text("id"), second.ID)
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/delivery/schedbridge"
 	"github.com/harepost/harepost/engine/internal/views/stats"
@@ -22,6 +23,9 @@ type Service struct {
 	inspect     func() *schedbridge.Inspector
 	stats       *stats.Collector
 	maxSettings int
+
+	// AppOfEndpoint, if not nil, is catalog.Service.AppOfEndpoint. Set it before the first use.
+	AppOfEndpoint func(account.ID, fanout.ID) fanout.ID
 
 	settings settingLocks
 	idle     sync.Map // an *idleFlows by account.ID, for those that have reached maxSettings
@@ -89,7 +93,11 @@ func (s *Service) NameOf(l state.Lane) lane.Name {
 	if name := s.nameIfUsed(l); name != (lane.Name{}) {
 		return name
 	}
-	return s.stats.NameOf(l)
+	name := s.stats.NameOf(l)
+	if id, isEndpoint := fanout.EndpointPrefix.Parse(name.Text); isEndpoint && s.AppOfEndpoint != nil && s.AppOfEndpoint(l.Account, id).IsZero() {
+		return lane.Name{} // the statistics outlast a deleted endpoint
+	}
+	return name
 }
 
 // nameIfUsed is NameOf for a lane that has deliveries, settings or recent traffic.

@@ -2,7 +2,6 @@ package messages
 
 import (
 	"bytes"
-	"encoding/json/jsontext"
 	"fmt"
 	"slices"
 	"time"
@@ -12,6 +11,7 @@ import (
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/objects/catalog"
 	"github.com/harepost/harepost/engine/state"
+	"github.com/harepost/harepost/internal/bodytext"
 	"github.com/harepost/harepost/internal/filter"
 	"github.com/harepost/harepost/internal/script"
 )
@@ -66,14 +66,8 @@ func (d *draft) checkSame(first *fanout.Message) error {
 	return fmt.Errorf("key %w: it belongs to %s, which %s; give each %s its own key, or none", fanout.ErrConflict, fanout.MessagePrefix.Format(first.ID), what, owner)
 }
 
-// sameJSON ignores white space and the order of members, which varies in the maps of some languages.
 func sameJSON(a, b []byte) bool {
-	if bytes.Equal(a, b) {
-		return true
-	}
-	a, errA := jsontext.AppendFormat(nil, a, jsontext.ReorderRawObjects(true))
-	b, errB := jsontext.AppendFormat(nil, b, jsontext.ReorderRawObjects(true))
-	return errA == nil && errB == nil && bytes.Equal(a, b)
+	return bytes.Equal(a, b) || bytes.Equal(bodytext.NormalJSON(a), bodytext.NormalJSON(b))
 }
 
 // sameSet compares lists without repeated names. Some libraries keep them in sets, whose order varies.

@@ -3,7 +3,6 @@ package customers
 import (
 	"fmt"
 	"io"
-	"strings"
 	"time"
 
 	"github.com/harepost/harepost/engine/account"
@@ -11,6 +10,8 @@ import (
 	"github.com/harepost/harepost/engine/lane"
 	"github.com/harepost/harepost/internal/condition"
 	"github.com/harepost/harepost/internal/customer"
+	"github.com/harepost/harepost/internal/metricdoc"
+	"github.com/harepost/harepost/internal/weburl"
 )
 
 const (
@@ -70,7 +71,7 @@ func (s *Service) WriteMetrics(out io.Writer) {
 		}
 		info := key + "," + label("application", r.App.ID) + "," + label("owner", string(owner))
 		if s.opts.NamesInMetrics {
-			info += "," + label("customer", cut(r.App.Name)) + "," + label("url", cut(r.Endpoint.URLWithoutQuery()))
+			info += "," + label("customer", cut(r.App.Name)) + "," + label("url", cut(weburl.HideSecrets(r.Endpoint.URLWithoutQuery())))
 		}
 		if r.ConsoleURL != "" {
 			info += "," + label("console_url", r.ConsoleURL)
@@ -99,10 +100,7 @@ func (s *Service) CountFailing() (endpoints, apps int, err error) {
 	return endpoints, len(failingApps), nil
 }
 
-// labelEscapes has the only escapes that Prometheus accepts, which are fewer than Go's.
-var labelEscapes = strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`)
-
-func label(name, value string) string { return name + `="` + labelEscapes.Replace(value) + `"` }
+func label(name, value string) string { return name + "=" + metricdoc.Label(value) }
 
 // cut returns at most maxLabelChars characters of text, as valid UTF-8.
 func cut(text string) string {

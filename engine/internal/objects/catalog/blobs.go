@@ -13,6 +13,7 @@ import (
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/limits/budget"
+	"github.com/harepost/harepost/engine/internal/stored/protocol"
 	"github.com/harepost/harepost/engine/internal/stored/record"
 )
 
@@ -70,6 +71,9 @@ func (s blobs) SaveResponse(ctx context.Context, a account.ID, hash [16]byte, da
 	w.payer = budget.Payer{}
 	return s.commitBlob(w, record.Response, record.ResponseKey(w.now, hash), data)
 }
+
+// StoresDigests reports whether every node can read a stored response that has the digest of its request.
+func (s blobs) StoresDigests() bool { return s.core.TryProtocol(protocol.Release0_12) }
 
 // putReply adds the response about a created object to w, unless reply is nil.
 func putReply[T any](s *store, w *write, reply *fanout.Reply[T], created *T) error {

@@ -28,9 +28,9 @@ func (s eventTypes) ImportEventTypes(ctx context.Context, a account.ID, in fanou
 	if err != nil {
 		return fanout.TypeChanges{}, err
 	}
-	im := typeImport{store: s.store, w: w, given: make(map[string]fanout.EventType), archiveOthers: in.ArchiveOthers}
-	for _, t := range in.Types {
-		im.given[t.Name] = t
+	im := typeImport{store: s.store, w: w, given: make(map[string]*fanout.ImportedType), archiveOthers: in.ArchiveOthers}
+	for i := range in.Types {
+		im.given[in.Types[i].Name] = &in.Types[i]
 	}
 	if err = im.decide(); err == nil && len(w.Changes) > 0 {
 		err = im.commit()
@@ -46,7 +46,7 @@ type typeImport struct {
 	*store
 	fanout.TypeChanges
 	w             *write
-	given         map[string]fanout.EventType // and not yet found among the stored types
+	given         map[string]*fanout.ImportedType // and not yet found among the stored types
 	archiveOthers bool
 	count         int // of the account's types afterwards
 	bytes         int // of w
@@ -74,7 +74,7 @@ func (im *typeImport) decide() error {
 			fanout.ErrLimit, record.EventType.MaxCount, im.count)
 	}
 	for _, name := range slices.Sorted(maps.Keys(im.given)) {
-		t := im.given[name]
+		t := im.given[name].EventType
 		t.CreatedAt = im.w.now
 		if err := errors.Join(checkPathName("name", name), im.put(nil, &t, &im.Created)); err != nil {
 			return err
@@ -85,13 +85,15 @@ func (im *typeImport) decide() error {
 
 // replace replaces or archives a stored type, unless that changes nothing.
 func (im *typeImport) replace(old *fanout.EventType) error {
-	t, given := im.given[old.Name]
-	names := &im.Updated
-	delete(im.given, old.Name)
-	if !given {
-		t, names = *old, &im.Archived
-		t.Archived = true
+	t, names := *old, &im.Archived
+	t.Archived = true
+	if given := im.given[old.Name]; given != nil {
+		if given.KeepsFlags {
+			given.SetFeatureFlags(old.FeatureFlags())
+		}
+		t, names = given.EventType, &im.Updated
 	}
+	delete(im.given, old.Name)
 	t.CreatedAt, t.UpdatedAt = old.CreatedAt, old.UpdatedAt
 	if bytes.Equal(record.EventType.Clear(&t), record.EventType.Clear(old)) {
 		return nil

@@ -21,7 +21,7 @@ func TestEventTypeKeepsItsFlagsAndGroup(t *testing.T) {
 func (f fixture) importTypes(archiveOthers bool, names ...string) (fanout.TypeChanges, error) {
 	in := fanout.TypeImport{ArchiveOthers: archiveOthers}
 	for _, name := range names {
-		in.Types = append(in.Types, fanout.EventType{Name: name, GroupName: "g"})
+		in.Types = append(in.Types, fanout.ImportedType{Name: name, GroupName: "g"})
 	}
 	return f.ImportEventTypes(f.t.Context(), f.a, in)
 }
@@ -49,7 +49,7 @@ func TestImportIsOneCommandAndItsRepetitionNone(t *testing.T) {
 func TestDryRunOfAnImportWritesNothing(t *testing.T) {
 	f := newFixture(t)
 	before := f.core.State().Protocol()
-	in := fanout.TypeImport{Types: []fanout.EventType{{Name: "a", FeatureFlag: "x", MoreFeatureFlags: []string{"y"}, GroupName: "g"}}}
+	in := fanout.TypeImport{Types: []fanout.ImportedType{{Name: "a", FeatureFlag: "x", MoreFeatureFlags: []string{"y"}, GroupName: "g"}}}
 	equal(t, must(f.ImportEventTypes(dryrun.With(t.Context(), dryrun.Run{}), f.a, in)).Created, []string{"a"})
 	equal(t, f.count(record.EventType.Range()), 0)
 	equal(t, f.core.State().Protocol(), before)

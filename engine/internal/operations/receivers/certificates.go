@@ -11,6 +11,7 @@ import (
 	"github.com/harepost/harepost/engine/internal/objects/catalog"
 	"github.com/harepost/harepost/internal/condition"
 	"github.com/harepost/harepost/internal/credential"
+	"github.com/harepost/harepost/internal/metricdoc"
 )
 
 // A Certificate is the expiry of the certificates of an endpoint or a stored credential.
@@ -64,7 +65,7 @@ func WriteCertificateMetrics(out io.Writer, l condition.List, now time.Time) {
 		if c.Subject.Type == condition.OfCredential {
 			holder = "credential:" + holder
 		}
-		fmt.Fprintf(out, "harepost_certificate_expiry_seconds{account=%q,holder=%q,owner=%q} %d\n",
-			account.ID(c.Subject.Account), holder, c.Owner(), c.ExpiresAt.Sub(now)/time.Second)
+		fmt.Fprintf(out, "harepost_certificate_expiry_seconds{account=%s,holder=%s,owner=%s} %d\n",
+			metricdoc.Label(account.ID(c.Subject.Account)), metricdoc.Label(holder), metricdoc.Label(c.Owner()), c.ExpiresAt.Sub(now)/time.Second)
 	}
 }

@@ -177,7 +177,7 @@ func (c *Change) setExpiry(rec *delivery.Record, replayed bool) error {
 		rec.ExpiresAt = c.ExpiresAt.UnixMilli()
 	}
 	if !replayed && rec.ExpiresAt != 0 && c.NextAttemptAt.UnixMilli() >= rec.ExpiresAt {
-		return Refuse("it expires at %s, before that attempt: change or remove expires_at too",
+		return Refuse("it expires at %s, before that attempt: choose an earlier time, or change or remove its expiry (expires_at) too",
 			time.UnixMilli(rec.ExpiresAt).UTC().Format(time.RFC3339))
 	}
 	return nil

@@ -59,6 +59,7 @@ var All = []Field{
 	{Name: "target", In: func(f *filter) any { return &f.TargetPrefix }, Hidden: true},
 	{Name: "target_contains", In: func(f *filter) any { return &f.TargetContains }, Protocol: protocol.Records, Hidden: true},
 	{Name: "payload", In: func(f *filter) any { return &f.Payload }, Protocol: protocol.Release0_11, Tag: 3, Hidden: true},
+	{Name: "hidden_urls", In: func(f *filter) any { return &f.HidesURLs }, Protocol: protocol.Release0_12, Tag: 4, Implied: true},
 	{Name: "idempotency_key", In: func(f *filter) any { return &f.IdempotencyKey }, Hidden: true},
 	{Name: "ordering_key", In: func(f *filter) any { return &f.OrderingKey }, Hidden: true},
 }

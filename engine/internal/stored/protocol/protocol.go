@@ -28,7 +28,7 @@ const (
 	Release0_7  = 7  // a change may add a manual attempt, also to a send
 	Release0_8  = 8  // a later time withdraws that attempt
 	Release0_11 = 9  // an account's policy may leave the number of attempts to the default; a trim may keep dead letters; a send that was once delivered blocks no order; a job as of its dry run, or by a text in the payload; a catch-up; the history notes a skip; wildcards in an endpoint's event types
-	Release0_12 = 10 // a policy says which of its fields are defaults; an attempt has its kind of failure; a run has the time of the next; idempotency keys are indexed; exports; the count of a dry run; the time of a new target; a canceled message is not failed; test events are not counted
+	Release0_12 = 10 // a policy says which of its fields are defaults; an attempt has its kind of failure; a run has the time of the next; idempotency keys are indexed; exports; the count of a dry run; the time of a new target; a canceled message is not failed; test events are not counted; a job for a caller that sees masked URLs; a stored response has the digest of its request
 
 	// Base is the newest version that the last release reads, and so every node of a cluster.
 	Base = Release0_11

@@ -139,7 +139,8 @@ func (r *run) matchMarks(d *delivery.Delivery) (field string, isExact bool) {
 	field, isExact = r.result.Terms.Match(&search.Marks{
 		IdempotencyKey: d.IdempotencyKey, OrderingKey: d.OrderingKey, Traceparent: d.Traceparent, Labels: d.Labels,
 	})
-	if field == "" && d.Message.ID.IsZero() && slices.ContainsFunc(r.result.Terms, func(t search.Term) bool { return t.IsPartOfURL(d.Target) }) {
+	isInURL := func(t search.Term) bool { return t.IsPath() && strings.Contains(r.searchable(d.Target), t.Text) }
+	if field == "" && d.Message.ID.IsZero() && slices.ContainsFunc(r.result.Terms, isInURL) {
 		field = "url"
 	}
 	return field, isExact

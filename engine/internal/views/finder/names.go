@@ -11,6 +11,7 @@ import (
 	"github.com/harepost/harepost/engine/lane"
 	"github.com/harepost/harepost/internal/queue"
 	"github.com/harepost/harepost/internal/search"
+	"github.com/harepost/harepost/internal/weburl"
 )
 
 // namedKinds are the kinds of objects that have names.
@@ -104,7 +105,7 @@ func (r *run) findEndpoints(a account.ID) {
 			return err
 		}
 		target := targetOf(&ep)
-		m := r.text.matchTarget(target.Host, target.Port, field{"url", target.URL}, field{"uid", ep.UID}, field{"description", ep.Description})
+		m := r.text.matchTarget(target.Host, target.Port, field{"url", r.searchable(target.URL)}, field{"uid", ep.UID}, field{"description", ep.Description})
 		if m.rank == exact && m.field == "description" { // it is no name
 			m.rank = begins
 		}
@@ -115,6 +116,14 @@ func (r *run) findEndpoints(a account.ID) {
 		}
 		return nil
 	})
+}
+
+// searchable returns a URL without the secrets that the search must not reveal.
+func (r *run) searchable(url string) string {
+	if r.query.HidesURLs {
+		return weburl.HideUnknown(url, r.text.typed)
+	}
+	return url
 }
 
 func (r *run) findEventTypes(a account.ID) {
@@ -131,7 +140,7 @@ func (r *run) findEventTypes(a account.ID) {
 func (r *run) findSchedules(a account.ID) {
 	r.scan(a, record.ScheduledSends.Prefix, func(key, value []byte) error {
 		s, err := record.ScheduledSends.Decode(value, nil)
-		m := r.text.matchTarget(s.Host, s.Port, field{"id", s.ID}, field{"url", s.URL}, field{"description", s.Description})
+		m := r.text.matchTarget(s.Host, s.Port, field{"id", s.ID}, field{"url", r.searchable(s.URL)}, field{"description", s.Description})
 		if m.rank == exact && m.field == "description" { // it is no name
 			m.rank = begins
 		}

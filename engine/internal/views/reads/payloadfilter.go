@@ -21,6 +21,8 @@ type payloadFilter struct {
 	now      time.Time
 	text     TextFinder
 
+	skipsCallbacks bool // see Filter.HidesURLs
+
 	// The deliveries of a message are adjacent, and share its payload.
 	message     delivery.ID
 	wasFinished bool // a pending delivery keeps an expired payload
@@ -34,7 +36,7 @@ func (p *payloadFilter) matches(d *delivery.Delivery, found *state.Stored) (_ bo
 	if !d.Message.ID.IsZero() {
 		return p.matchesMessage(d, found)
 	}
-	if d.HidesBody() || !found.Row.HasBody {
+	if d.HidesBody() || !found.Row.HasBody || p.skipsCallbacks && d.CallbackOf != "" {
 		return false, 0, nil
 	}
 	body, headers := found.Row.Body, d.Headers

@@ -193,7 +193,7 @@ func (r *Reader) ListWith(o state.ListOptions, a account.ID, f *delivery.Filter,
 	if f.Payload != "" {
 		p := &payloadFilter{
 			Reader: r, state: st, payloads: st.History().Payloads(), now: r.core.Now(),
-			text: NewTextFinder(f.Payload), isDeleted: make(map[fanout.ID]bool),
+			text: NewTextFinder(f.Payload), skipsCallbacks: f.HidesURLs, isDeleted: make(map[fanout.ID]bool),
 		}
 		defer p.payloads.Close() // each read has returned its error
 		o.MatchPayload = p.matches

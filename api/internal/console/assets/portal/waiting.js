@@ -45,6 +45,7 @@ export async function confirmSubscription(endpoint, changed) {
   const amount = dropped > 0 ? `${isExact ? "" : "At least "}${count(dropped, "waiting message")} will` : "Some of the waiting messages may";
   return formDialog({ title: "Drop waiting messages?", submit: "Save and drop", danger: true, onSubmit: () => true },
     h("p", {}, h("strong", {}, `${amount} be canceled`), ", because the endpoint will not receive their event type or channel. ",
+      "So will any further such message that arrives before you save. ",
       "If you undo the change, a replay of what it missed sends them."));
 }
 

@@ -49,9 +49,9 @@ function credentialForm(old) {
     const route = path`/credentials/${name}`;
     if (!old) checkName(name);
     const [oauth, mtls] = ["with_oauth" in values ? readOAuth(values) : undefined, readTLS(values)];
-    if (!oauth && !mtls) throw new FieldError("with_oauth", "Choose OAuth2, a client certificate or a CA.");
     const credential = { origins: readNames(values.origins), oauth, mtls };
     if (!old && !api.isRepeat("PUT", route, credential)) await refuseExisting(route);
+    if (!oauth && !mtls) throw new FieldError("with_oauth", "Choose OAuth2, a client certificate or a CA.");
     const send = () => api.put(route, credential);
     await (replace ? replace(send) : send())
       .catch(atField((field) => (field === "target" ? "oauth.token_url" : field in values ? field : undefined)));

@@ -1,0 +1,58 @@
+package weburl
+
+import (
+	"math/rand/v2"
+	"strings"
+	"testing"
+
+	"github.com/harepost/harepost/test/must"
+)
+
+func TestSecretsOfAURLKeepOnlyTheirEnds(t *testing.T) {
+	const host = "https://a1b2c3d4e5f6g7h8i9.example.com"
+	for rest, want := range map[string]string{
+		"/services/T024BE7LD/B08R1XK2M/x7Kq9ZpL2mN4vB6cR8tY1wAs":     "/services/T024BE7LD/B08R1XK2M/x7Kq***1wAs",
+		"/api/webhooks/1187654321098765432/Zx-9_kQ2mN4vB6cR8tY1w-As": "/api/webhooks/118***432/Zx-9***w-As",
+		"/bot123456:AAE9kQ2mN4vB6cR8tY1wAsQ/sendMessage":             "/bot1***wAsQ/sendMessage",
+		"/orders/0b8f6c1e-5d0a-4a57-9d57-6c1f0f3b7a21/paid":          "/orders/0b8f***7a21/paid",
+		"/f?code=Q2mN4vB6cR8tY1wAsZx9kQ==&page=2":                    "/f?code=Q2mN***kQ==&page=2",
+		"/f?x=Q2%2F4vB6cR8tY1wAsZx9kQ%3D%3D":                         "/f?x=Q2***",
+		"?Q2mN4vB6cR8tY1wAsZx9kQ==":                                  "?Q2mN***kQ==",
+		"/f?access_token=abc&apiKey=hunter2&code=":                   "/f?access_token=***&apiKey=***&code=",
+
+		"/api/v2/orders/4711/payment-notifications?id=42&author=ann&zip_code=10115": "",
+		"/IncomingWebhookHandler/process_order_created/ORD-2027-000123":             "",
+		"/bestell%C3%BCbersicht-anzeigen?to=ann@shop.example.com":                   "",
+	} {
+		if want == "" {
+			want = rest
+		}
+		must.Equal(t, rest, HideSecrets(host+rest), host+want)
+		must.Equal(t, "a second time", HideSecrets(host+want), host+want)
+		must.Equal(t, "without its host", HideSecrets(rest), want)
+		must.Equal(t, "written back", Unmask(host+want, host+"/other", host+rest), host+rest)
+	}
+}
+
+func TestNoSearchRevealsPartOfARandomToken(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 2))
+	const letters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
+	for i := range 5000 {
+		alphabet := []string{letters, letters + "-_", "0123456789abcdef"}[i%3]
+		token := make([]byte, 24+random.IntN(40))
+		for j := range token {
+			token[j] = alphabet[random.IntN(len(alphabet))]
+		}
+		url := "https://example.com" + []string{"/hooks/", "/hook?a=1&b="}[i%2] + string(token)
+		finds := func(text string) bool { return strings.Contains(HideUnknown(url, text), text) }
+		if !finds(url) || !finds(string(token)) || !finds(HideSecrets(url)) || finds(url[:len(url)-1]) || finds(string(token[:5])) || finds(string(token[1:])) {
+			t.Fatalf("%s is shown as %s", url, HideSecrets(url))
+		}
+	}
+}
+
+func TestSecretsInAText(t *testing.T) {
+	const source = "https://example.com/hooks/x7Kq9ZpL2mN4vB6cR8tY1wAs?token=a"
+	got := HideInText(`Cannot POST /hooks/x7Kq9ZpL2mN4vB6cR8tY1wAs?token=a; see https://b.example/Zx9kQ2mN4vB6cR8tY1wAs123, request 9ZpL2mN4vB6cR8tY1`, source)
+	must.Equal(t, "the text", got, `Cannot POST /hooks/x7Kq***1wAs?token=***; see https://b.example/Zx9k***s123, request 9ZpL2mN4vB6cR8tY1`)
+}
