@@ -43,7 +43,7 @@ func TestOperatorListsAllAccounts(t *testing.T) {
 	}{
 		{"/v1/deliveries?account_id=all", "queue_id", ids},
 		{"/v1/dead-letters?account_id=all", "account_id", accounts},
-		{"/v1/dead-letters?account_id=all", "account_name", []string{"test", "test", "test"}},
+		{"/v1/dead-letters?account_id=all", "account_name", []string{"test4", "test3", "test2"}},
 		{"/v1/failures?account_id=all", "account_id", accounts}, // the same destination and cause
 		{"/v1/destinations?account_id=all&state=paused", "account_id", sorted},
 	} {

@@ -79,10 +79,14 @@ func TestWhatTheServerHasShownCanBeWrittenBack(t *testing.T) {
 	}
 
 	account := func() string {
-		return "/v1/accounts/" + create("/v1/accounts", adminToken, `{"name":"x"}`).want(201)["account_id"].(string)
+		return "/v1/accounts/" + create("/v1/accounts", adminToken, `{"name":"`+s.freeName("x")+`"}`).want(201)["account_id"].(string)
 	}
-	shown := s.do("GET", account(), adminToken, "")
-	f("PATCH", account(), adminToken, shown)
+	original, other := account(), account()
+	shown := s.do("GET", original, adminToken, "")
+	f("PATCH", original, adminToken, shown)
+	s.do("DELETE", original, adminToken, "").want(204) // frees the name
+	f("PATCH", other, adminToken, shown)
+	s.do("DELETE", other, adminToken, "").want(204)
 	f("POST", "/v1/accounts", adminToken, shown)
 	f("POST", "/v1/domains", key, create("/v1/domains", key, `{"domain":"example.com"}`))
 	f("PUT", "/v1/signing-secret", key, create("/v1/signing-secret/rotate", key, ""))

@@ -492,10 +492,10 @@ func TestClientForgesNeitherAddressNorNote(t *testing.T) {
 	t.Parallel()
 	leader, follower, _, p := startPair(t)
 	for _, s := range []*testServer{leader, follower} {
-		s.do("POST", "/v1/accounts", adminToken, `{"name":"a"}`, headerForwarded+": 192.0.2.1", "X-Forwarded-For: 192.0.2.1").want(201)
+		s.do("POST", "/v1/accounts", adminToken, `{"name":"`+leader.freeName("a")+`"}`, headerForwarded+": 192.0.2.1", "X-Forwarded-For: 192.0.2.1").want(201)
 		s.do("POST", notePath, adminToken, "note").want(404)
 	}
-	p.do(t, "POST", "/v1/accounts", `{"name":"a"}`) // from a node that names no address
+	p.do(t, "POST", "/v1/accounts", `{"name":"b"}`) // from a node that names no address
 	var addresses []string
 	for _, e := range leader.trail(adminToken, "").Data {
 		addresses = append(addresses, e.Address)

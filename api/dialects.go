@@ -32,7 +32,7 @@ func (s *Server) newRouter() (*web.Router, error) {
 	}
 	own := &native.Handlers{
 		Env: s.env, Sends: s.sends, Sources: s.sources, SignIns: session.NewLimiter(), Parameters: queryParameters(),
-		OpenSignup: s.o.OpenSignup, TrustedAccounts: s.o.TrustedAccounts, Console: !s.o.Console.Disabled,
+		OpenSignup: s.o.OpenSignup, Dev: s.o.Dev, TrustedAccounts: s.o.TrustedAccounts, Console: !s.o.Console.Disabled,
 	}
 	v2 := &qstash.API{Env: s.env, Sends: s.sends}
 	return web.NewRouter(own.Dialect(s.routes(own, fanOut)...), fanOut.Dialect(), fanOut.Mirror(own), fanOut.Ingest(),

@@ -370,7 +370,7 @@ func (r *tour) particular() {
 	r.refusedBackup(s, closed)
 	r.refusedCluster(s, closed)
 	r.refusedStorage()
-	created := s.do("POST", "/v1/accounts", adminToken, `{"name":"test"}`).want(201)
+	created := s.do("POST", "/v1/accounts", adminToken, `{"name":"`+s.freeName("test")+`"}`).want(201)
 	s.do("PATCH", "/v1/accounts/"+created["account_id"].(string), adminToken, `{"suspended":true}`).want(200)
 	r.ask(s, 403, "POST", "/v1/send/batch", "", created["api_key"].(string), "[]")
 }

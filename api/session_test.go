@@ -44,7 +44,7 @@ func (s *testServer) inSession(cookie, method, path, body string, headers ...str
 
 // accountWithQuery creates an account, and returns its key and the query that names it.
 func (s *testServer) accountWithQuery() (key, query string) {
-	created := s.do("POST", "/v1/accounts", adminToken, `{"name":"test"}`).want(201)
+	created := s.do("POST", "/v1/accounts", adminToken, `{"name":"`+s.freeName("test")+`"}`).want(201)
 	return created["api_key"].(string), "?account_id=" + created["account_id"].(string)
 }
 

@@ -13,7 +13,7 @@ import (
 // trustedKey creates a trusted account and returns its key.
 func (s *testServer) trustedKey() string {
 	s.t.Helper()
-	created := s.do("POST", "/v1/accounts", adminToken, `{"name":"own","trusted":true}`).want(201)
+	created := s.do("POST", "/v1/accounts", adminToken, `{"name":"`+s.freeName("own")+`","trusted":true}`).want(201)
 	if created["trusted"] != true {
 		s.t.Errorf("created %v", created)
 	}
@@ -95,7 +95,7 @@ func TestOnlyTheOperatorTrustsAnAccount(t *testing.T) {
 	s := startServer(t, Options{OpenSignup: true}, nil)
 	s.do("POST", "/v1/accounts", "", `{"name":"a","trusted":true}`).refused(403, "operator")
 	s.do("POST", "/v1/accounts", "", `{"name":"a","trusted":false}`).want(201)
-	created := s.do("POST", "/v1/accounts", adminToken, `{"name":"a","trusted":true}`).want(201)
+	created := s.do("POST", "/v1/accounts", adminToken, `{"name":"b","trusted":true}`).want(201)
 	path, key := "/v1/accounts/"+created["account_id"].(string), created["api_key"].(string)
 	if s.do("GET", path, adminToken, "").want(200)["trusted"] != true {
 		t.Error("the account is not shown as trusted")

@@ -22,7 +22,8 @@ type NewAccount struct {
 	CreatedAt     time.Time `json:"created_at"`
 }
 
-// CreateAccount creates an account. It requires Options.AdminToken unless sign-up is open.
+// CreateAccount creates an account. It requires Options.AdminToken unless sign-up is open. With
+// the admin token, a name that is in use is refused with status 409.
 func (c *Client) CreateAccount(ctx context.Context, name string) (NewAccount, error) {
 	return decoded[NewAccount](ctx, c.doAdmin, http.MethodPost, "/v1/accounts", map[string]string{"name": name})
 }

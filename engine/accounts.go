@@ -18,12 +18,18 @@ const MaxRatePerMinute = admission.MaxRatePerMinute
 // hash is stored.
 type NewAccount = accounts.NewAccount
 
+// AccountOptions configure a new account.
+type AccountOptions = accounts.CreateOptions
+
+// A NameInUseError reports that another account has a name.
+type NameInUseError = accounts.NameInUseError
+
 // An AccountChange describes an update of an account. Nil fields are left unchanged.
 type AccountChange = accounts.AccountChange
 
 // CreateTrustedAccount creates an account with Account.Trusted set.
 func (e *Engine) CreateTrustedAccount(ctx context.Context, name string) (NewAccount, error) {
-	return e.accounts.CreateTrusted(ctx, name)
+	return e.accounts.CreateWith(ctx, name, AccountOptions{Trusted: true})
 }
 
 // CheckSigningSecret returns an error unless text is "whsec_" followed by 24 to 64 bytes in base64.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/http"
 	"os/exec"
 	"slices"
 	"time"
@@ -132,7 +133,8 @@ func (s *Server) operate(f func(*client.Client) error) error {
 }
 
 // CreateAccount creates an account, and retries while the server is not ready for it,
-// as when a cluster is electing a leader.
+// as when a cluster is electing a leader. If the name is in use, as after a try with an unknown outcome,
+// it adds a "+".
 func (s *Server) CreateAccount(ctx context.Context, name string) (account client.NewAccount, err error) {
 	last := errors.New("not asked yet")
 	err = Poll(ctx, 20*time.Millisecond, func() (bool, error) {
@@ -143,7 +145,10 @@ func (s *Server) CreateAccount(ctx context.Context, name string) (account client
 			account, err = c.CreateAccount(ctx, name)
 			return err
 		})
-		if answer, refused := errors.AsType[*client.Error](last); refused && !answer.Temporary() {
+		switch answer, refused := errors.AsType[*client.Error](last); {
+		case refused && answer.Status == http.StatusConflict:
+			name += "+"
+		case refused && !answer.Temporary():
 			return false, last
 		}
 		return last == nil, nil

@@ -326,15 +326,6 @@ func TestMistakesGetAdvice(t *testing.T) {
 	}
 }
 
-func TestSecondAccountWithANameWarns(t *testing.T) {
-	s := openShop(t)
-	if out := s.run("accounts create other", exit.OK); strings.Contains(out, "warning") {
-		t.Errorf("a new name: %s", out)
-	}
-	s.run("accounts create live", exit.OK, "warning: the account "+s.account+` has the name "live" too`, "harepost accounts delete acc_")
-	s.run("accounts set other --name live", exit.OK, `has the name "live" too`)
-}
-
 func TestFilterThatCanMatchNothingWarns(t *testing.T) {
 	s := openShop(t)
 	s.run("apps create Shop --uid store", exit.OK)

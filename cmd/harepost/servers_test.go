@@ -152,8 +152,9 @@ func TestSyncKeepsWhatOnlyTheSecondServerHas(t *testing.T) {
 	for _, line := range []string{"event-types create own", "signature-format set --preset stripe", "policy set --max-attempts 9"} {
 		w.run(line+" --account-id live"+w.there, exit.OK)
 	}
-	for _, name := range []string{"double", "double", "org_shop"} {
-		w.run("accounts create "+name, exit.OK)
+	w.run("accounts create org_shop", exit.OK)
+	for range 2 {
+		must.NoError(t, w.server.AddAccount("double"))
 	}
 	w.sync("--yes", exit.Failed, "only on "+w.url, "event type own", "max_attempts 9 -> 25", "--untrusted"+w.there, `2 accounts with the name "double"`, "organization's", "3 differences need")
 	if list := w.run("accounts list"+w.there, exit.OK, "extra"); strings.Count(list, "acc_") != 2 {

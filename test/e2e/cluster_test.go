@@ -91,7 +91,7 @@ func TestLeaderTransfersLeadershipOnSIGTERM(t *testing.T) {
 		if !strings.Contains(n.logs(), "everything accepted is on disk") {
 			t.Errorf("the log does not say that nothing is lost:\n%s", n.logs())
 		}
-		c.follower().at(worldAdminToken).call(t, http.MethodPost, "/v1/accounts", `{"name":"x"}`).want(http.StatusCreated)
+		c.follower().at(worldAdminToken).call(t, http.MethodPost, "/v1/accounts", fmt.Sprintf(`{"name":"x%d"}`, try)).want(http.StatusCreated)
 		if strings.Contains(n.logs(), transferred) {
 			if took < 2*time.Second || !strings.Contains(n.logs(), stayingLine) {
 				t.Errorf("the former leader exited after %s, without staying for its successor:\n%s", took, n.logs())

@@ -23,8 +23,8 @@ const asCustomer = "customer's "
 
 // corpusExamples are valid requests. The test sends each with many values for each field.
 var corpusExamples = []string{
-	`POST /v1/accounts {"name":"Shop"}`,
-	`PATCH /v1/accounts/{account} {"name":"Shop"}`,
+	`POST /v1/accounts {"name":"New {unique}"}`,
+	`PATCH /v1/accounts/{account} {"name":"Renamed {unique}"}`,
 	`POST /v1/keys {}`,
 	`POST /v1/domains {"domain":"{unique}.example.com"}`,
 	`POST /v1/signing-secret/rotate {}`,

@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"encoding/json"
+	"fmt"
 	"net/http"
 	"testing"
 
@@ -35,8 +36,8 @@ func TestAdminTokenIsTrimmedByServerAndCommands(t *testing.T) {
 	flags := []string{"--admin-token=" + token, "--admin-token-file=" + cmdtest.TempFile(t, token)}
 	for _, serverFlag := range flags {
 		s := startServer(t, serverFlag)
-		for _, flag := range flags {
-			for _, command := range [][]string{{"accounts", "create", "shop"}, {"accounts", "list"}} {
+		for i, flag := range flags {
+			for _, command := range [][]string{{"accounts", "create", fmt.Sprint("shop", i)}, {"accounts", "list"}} {
 				if r := runProcess(t, nil, append(command, "--url", s.URL, flag)...); r.Status != exitOK {
 					t.Errorf("serve %q, %v %q: %+v", serverFlag, command, flag, r)
 				}

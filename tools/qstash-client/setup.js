@@ -13,7 +13,7 @@ export const server = await startServer();
  * @returns {Promise<string>}
  */
 export async function createAccount(trusted) {
-  return (await server.api("POST", "/v1/accounts", { name: "Shop", trusted }, server.adminToken)).api_key;
+  return (await server.api("POST", "/v1/accounts", { name: `Shop ${crypto.randomUUID()}`, trusted }, server.adminToken)).api_key;
 }
 
 export const token = await createAccount(true);

@@ -2,16 +2,13 @@ package native
 
 import (
 	"cmp"
-	"fmt"
-	"math"
-	"slices"
+	"errors"
 	"strconv"
 	"time"
 
 	"github.com/valyala/fasthttp"
 
 	"github.com/harepost/harepost/api/internal/fields"
-	"github.com/harepost/harepost/api/internal/jsondec"
 	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/paging"
 	"github.com/harepost/harepost/api/internal/problem"
@@ -61,31 +58,25 @@ func (h *Handlers) CreateAccount(c *web.Call) error {
 	if name == nil {
 		return problem.Missing("name", "a string")
 	}
-	create := h.Engine.Accounts().Create
-	if trusted {
-		create = h.Engine.CreateTrustedAccount
-		if !h.TrustedAccounts && c.Caller.Kind != web.AdminToken {
-			return errTrustNeedsAdmin
-		}
+	isOperator := c.Caller.Kind == web.AdminToken
+	if trusted && !h.TrustedAccounts && !isOperator {
+		return errTrustNeedsAdmin
 	}
-	created, err := create(c.Context, *name)
+	// A stranger's sign-up must not learn which names are in use.
+	created, err := h.Engine.Accounts().CreateWith(c.Context, *name, engine.AccountOptions{Trusted: trusted, UniqueName: isOperator || h.Dev})
 	if err != nil {
-		return err
+		return explainNameInUse(err, "its first key is shown only once, so give it a new key (harepost keys create --account-id ID), or choose another name")
 	}
 	a := &created.Account
-	h.warnOfSharedName(c, a, w, "if this one is a mistake, run `harepost accounts delete "+a.ID.String()+"`")
 	return writeSecret(c, fasthttp.StatusCreated, newAccountJSON{a.ID.String(), a.Name, created.APIKey, created.SigningSecret, a.Trusted, a.CreatedAt}, w)
 }
 
-// warnOfSharedName warns if another account has a's name. Only the operator may learn that.
-func (h *Handlers) warnOfSharedName(c *web.Call, a *engine.Account, w *jsondec.Warnings, remedy string) {
-	if c.Caller.Kind != web.AdminToken {
-		return
+// explainNameInUse adds a remedy to a NameInUseError, and returns any other error as it is.
+func explainNameInUse(err error, remedy string) error {
+	if inUse, ok := errors.AsType[*engine.NameInUseError](err); ok {
+		return &problem.Problem{Status: fasthttp.StatusConflict, Message: "account name is in use", Detail: inUse.Error() + "; " + remedy}
 	}
-	all, _ := h.Engine.Accounts().List(0, math.MaxInt)
-	if i := slices.IndexFunc(all, func(other engine.Account) bool { return other.Name == a.Name && other.ID != a.ID }); i >= 0 {
-		w.Warn(fmt.Sprintf("the account %s has the name %q too, so commands need an id for either: %s", all[i].ID, a.Name, remedy))
-	}
+	return err
 }
 
 // readName reads the name of an account or a key, or returns nil.
@@ -147,10 +138,7 @@ func (h *Handlers) ChangeAccount(c *web.Call) error {
 	}
 	a, err := h.Engine.Accounts().Change(c.Context, id, change)
 	if err != nil {
-		return err
-	}
-	if change.Name != nil {
-		h.warnOfSharedName(c, &a, w, "choose another name")
+		return explainNameInUse(err, "choose another name")
 	}
 	return jsonenc.RespondLine(c.HTTP, fasthttp.StatusOK, showAccount(&a), w)
 }

@@ -22,6 +22,7 @@ type Handlers struct {
 	Parameters map[string][]string
 
 	OpenSignup      bool // anyone may create an account
+	Dev             bool // every sign-up is by the server's developer
 	TrustedAccounts bool // new accounts are trusted by default
 	Console         bool // sessions work, and the admin token may act for any account
 

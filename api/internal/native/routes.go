@@ -501,7 +501,7 @@ func (h *Handlers) accountRoutes() []web.Route {
 			Params:      []string{repeatKey},
 			Description: "Requires the admin token, unless the server was started with open sign-up. The API key appears only in this response.",
 			In:          "AccountName", Out: web.Out(201, "NewAccount", "The account and its API key, which is shown only once"), NoStore: true,
-			Responses: []string{"SignupClosed"},
+			Responses: []string{"SignupClosed", "NameInUse"},
 		}},
 		{Method: "GET", Path: "/v1/accounts/{id}", Access: Admin, Scope: web.Read, Handle: h.GetAccount, Doc: web.Doc{
 			ID: "getAccount", Tag: "Accounts", Summary: "Get an account",
@@ -511,7 +511,7 @@ func (h *Handlers) accountRoutes() []web.Route {
 		{Method: "PATCH", Path: "/v1/accounts/{id}", Access: Admin, Scope: web.Full, Handle: h.ChangeAccount, Doc: web.Doc{
 			ID: "changeAccount", Tag: "Accounts", Summary: "Rename, limit, suspend or trust an account",
 			Description: "Omitted fields are unchanged. A suspension takes effect with the next request.",
-			In:          "AccountChange", Out: web.Out(200, "Account", "The updated account"),
+			In:          "AccountChange", Out: web.Out(200, "Account", "The updated account"), Responses: []string{"NameInUse"},
 		}},
 		{Method: "DELETE", Path: "/v1/accounts/{id}", Access: Admin, Scope: web.Full, Handle: h.DeleteAccount, Doc: web.Doc{
 			ID: "deleteAccount", Tag: "Accounts", Summary: "Delete an account with its data",

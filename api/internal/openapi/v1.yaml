@@ -408,6 +408,10 @@ components:
       x-status: 403
       description: The server has no admin token, or the request is a cross-site browser request.
       content: {application/json: {schema: {$ref: Error}, example: {error: sign-up is closed, detail: 'to create accounts, start the server with an admin token or with open sign-up'}}}
+    NameInUse:
+      x-status: 409
+      description: Another account has the name. A sign-up without the admin token may take any name, except with --dev.
+      content: {application/json: {schema: {$ref: Error}, example: {error: account name is in use}}}
     DomainPending:
       x-status: 409
       description: The TXT record is not visible yet.

@@ -213,8 +213,8 @@ func waitReady(ctx context.Context, servers ...*harness.Server) error {
 func createAccounts(ctx context.Context, server *harness.Server, count int) (keys []string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, ReadyWait)
 	defer cancel()
-	for range count {
-		account, err := server.CreateAccount(ctx, "bench")
+	for i := range count {
+		account, err := server.CreateAccount(ctx, fmt.Sprint("bench", i+1))
 		if err != nil {
 			return nil, err
 		}

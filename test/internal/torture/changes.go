@@ -4,6 +4,7 @@ package torture
 
 import (
 	"context"
+	"crypto/rand"
 	"fmt"
 	"net/http"
 	"time"
@@ -14,11 +15,11 @@ import (
 // changeState makes every kind of state-changing request through one node. The log then contains
 // every kind of command in the leader's version, which nodes of the other version must apply.
 func (r *run) changeState(ctx context.Context, n *node) error {
-	account, err := n.operator.CreateAccount(ctx, "changes")
+	account, err := n.operator.CreateAccount(ctx, "changes "+rand.Text())
 	if err != nil {
 		return err
 	}
-	trusted, err := n.operator.CreateTrustedAccount(ctx, "changes")
+	trusted, err := n.operator.CreateTrustedAccount(ctx, "changes "+rand.Text())
 	if err != nil {
 		return err
 	}

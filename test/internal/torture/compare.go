@@ -4,6 +4,7 @@ package torture
 
 import (
 	"context"
+	"crypto/rand"
 	"fmt"
 	"net/http"
 	"time"
@@ -27,7 +28,7 @@ const (
 // must be paused and everything delivered.
 func (r *run) compare(ctx context.Context) error {
 	// This account follows every result in the log, so it shows that a node's state has reached them.
-	marker, err := r.cluster.nodes[0].CreateAccount(ctx, "marker")
+	marker, err := r.cluster.nodes[0].CreateAccount(ctx, "marker "+rand.Text())
 	if err != nil {
 		return err
 	}

@@ -143,7 +143,7 @@ test("the overview shows a busy day, a full disk and a lagging node", async (t) 
   await checkView(page, "console-overview-cluster");
 });
 
-test("the operator is warned of a second account with the same name", async (t) => {
+test("the operator cannot give an account a name that is in use", async (t) => {
   const own = await startServer();
   const first = await own.api("POST", "/v1/accounts", { name: "Initech" });
   await own.api("POST", "/v1/accounts", { name: "Hooli" });
@@ -151,13 +151,13 @@ test("the operator is warned of a second account with the same name", async (t) 
   await button(page, "Edit Hooli").click();
   await field(page, "Name").fill("Initech");
   await button(page, "Save").click();
-  await see(page, `The account is saved. The server warns: the account ${first.account_id} has the name "Initech" too`);
+  await see(page, `account ${first.account_id} already has the name "Initech"; choose another name`);
+  await button(page, "Cancel").click();
 
   await button(page, "Create account").click();
   await field(page, "Name").fill("Initech");
   await button(page, "Create").click();
-  await takeSecret(page, "API key of Initech");
-  await see(page, "The account is created. The server warns:");
+  await see(page, "its first key is shown only once");
 });
 
 test("the operator creates, edits and deletes an account, and manages its keys", async (t) => {

@@ -36,7 +36,7 @@ var accountView = view.View[client.Account]{
 
 type accountsCreateCmd struct {
 	remote.AdminFlags `embed:""`
-	Name              string `arg:"" help:"Name of the account."`
+	Name              string `arg:"" help:"A name that no other account has."`
 	Trusted           bool   `name:"trusted" help:"Let the account send to any address that the server may connect to, without verifying domains, and with credentials."`
 }
 

@@ -136,7 +136,7 @@ func TestCustomerTokenExpires(t *testing.T) {
 func TestAPIKeyOfUntrustedAccountNeedsVerifiedDomain(t *testing.T) {
 	s, org := serve(t)
 	account := func(trusted bool) svixuser.Resource {
-		return s.api(org.Admin().Post("/v1/accounts", `{"name":"a","trusted":%t}`, trusted).Is(201).Text("api_key"))
+		return s.api(org.Admin().Post("/v1/accounts", `{"name":"%t","trusted":%[1]t}`, trusted).Is(201).Text("api_key"))
 	}
 	account(false).NewApp().Post("/endpoint", `{"url":%q}`, svixuser.UnusedURL).Invalid("body", "url").Mentions("trusted")
 	app, ep, r := svixuser.Subscribe(account(true), 200)

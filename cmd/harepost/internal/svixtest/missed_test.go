@@ -133,7 +133,6 @@ func TestRepeatedCreationUnderV1GetsTheFirstResponse(t *testing.T) {
 		{v1, "/v1/signing-secret/rotate", `{}`, "signing_secret"},
 		{v1, "/v1/schedules/s/run", `{}`, "queue_id"},
 		{v1, "/v1/dead-letters/replay", `{"filter":{}}`, "job_id"},
-		{v1.Admin(), "/v1/accounts", `{"name":"b"}`, "api_key"},
 		{v1.Admin(), "/v1/operator-tokens", `{"scope":"read"}`, "token"},
 	} {
 		post := func(key string) string { return c.caller.Keyed(key).Post(c.path, "%s", c.body).Text(c.field) }
@@ -141,6 +140,9 @@ func TestRepeatedCreationUnderV1GetsTheFirstResponse(t *testing.T) {
 		must.Equal(t, "the repeat of "+c.path, post("one"), first)
 		must.Equal(t, "another key at "+c.path+" is a repeat", post("two") == first, false)
 	}
+	create := func(key string) svixuser.Response { return v1.Admin().Keyed(key).Post("/v1/accounts", `{"name":"b"}`) }
+	must.Equal(t, "the repeat of a new account", create("one").Is(201).Text("api_key"), create("one").Text("api_key"))
+	create("two").Is(409)
 	s.stopAndCheck()
 }
 

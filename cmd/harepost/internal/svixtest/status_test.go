@@ -1,6 +1,7 @@
 package svixtest
 
 import (
+	"crypto/rand"
 	"net/url"
 	"testing"
 	"time"
@@ -10,7 +11,7 @@ import (
 
 // newAccount returns an organization whose key also works under /v1.
 func (s *testServer) newAccount() svixuser.Resource {
-	return s.api(s.api("").Admin().Post("/v1/accounts", `{"name":"a","trusted":true}`).Is(201).Text("api_key"))
+	return s.api(s.api("").Admin().Post("/v1/accounts", `{"name":%q,"trusted":true}`, rand.Text()).Is(201).Text("api_key"))
 }
 
 // wantStatus checks a message's status in each view: alone, in the list, and by every filter.

@@ -2,6 +2,8 @@ package accounts
 
 import (
 	"crypto/sha256"
+	"math"
+	"slices"
 
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/internal/core"
@@ -24,6 +26,14 @@ func (s *Service) List(after account.ID, limit int) (page []account.Account, nex
 		next = page[len(page)-1].ID
 	}
 	return page, next
+}
+
+// Named returns the accounts with a name, oldest first. It reads every account.
+func (s *Service) Named(name string) []account.Account {
+	all, _ := s.List(0, math.MaxInt)
+	named := slices.DeleteFunc(all, func(a account.Account) bool { return a.Name != name })
+	slices.SortStableFunc(named, func(a, b account.Account) int { return a.CreatedAt.Compare(b.CreatedAt) })
+	return named
 }
 
 // IDs returns the ids of all accounts.

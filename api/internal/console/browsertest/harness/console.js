@@ -70,9 +70,15 @@ export async function openConsole(t, server, key, path = "/") {
   return page;
 }
 
-/** Creates an account, so that a test sees only its own data. */
+/** @type {WeakMap<object, string[]>} the names that tests have asked of each server */
+const askedNames = new WeakMap();
+
+/** Creates an account, so that a test sees only its own data. A name that is in use gets a number. */
 export async function createAccount(server, name = "Acme Shop") {
-  const created = await server.api("POST", "/v1/accounts", { name }, server.adminToken);
+  const asked = askedNames.getOrInsert(server, []);
+  const uses = asked.filter((other) => other === name).length;
+  asked.push(name);
+  const created = await server.api("POST", "/v1/accounts", { name: uses ? `${name} ${uses + 1}` : name }, server.adminToken);
   const api = (method, path, body) => server.api(method, path, body, created.api_key);
 
   /** Sends a webhook, waits until it has the status, and returns its id. */
