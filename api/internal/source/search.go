@@ -26,7 +26,7 @@ const searchTimeout = 3 * time.Second
 func (s *Source) accountID() engine.AccountID {
 	id := s.Status().Account
 	if id == 0 { // no session has begun
-		id, _ = findAccount(s.env, s.account)
+		id, _ = findAccount(s.env, s.accountRef())
 	}
 	return id
 }
