@@ -17,6 +17,10 @@ var (
 	ErrMoved       = errors.New(apicode.AppMoved)
 )
 
+// DiffersIn follows the text of a uid's ErrConflict if the request and the uid's owner differ in a value
+// that the API never shows. The name of that value ends the text.
+const DiffersIn = ", and differs in "
+
 // ErrEventIDInUse is the ErrConflict of a message whose event id is stored, as after a sender's retry.
 var ErrEventIDInUse = fmt.Errorf("%w", ErrConflict)
 

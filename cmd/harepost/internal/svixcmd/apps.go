@@ -99,10 +99,10 @@ type appsCreateCmd struct {
 	apiFlags    `embed:""`
 	Name        string `arg:"" help:"Name of the application."`
 	appFlags    `embed:""`
-	GetIfExists bool `name:"get-if-exists" help:"If an application has this --uid, show it instead of failing."`
+	GetIfExists bool `name:"get-if-exists" help:"If an application has this --uid, show it even if it differs."`
 }
 
-// Run creates the application.
+// Run creates the application, unless it exists as asked.
 func (c *appsCreateCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	f, err := c.fields(sh)
 	if err != nil {
@@ -116,7 +116,16 @@ func (c *appsCreateCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 		}
 		route = route.Sub("?get_if_exists=true")
 	}
-	return appView.Show(sh, api, http.MethodPost, route, f)
+	if err = appView.Show(sh, api, http.MethodPost, route, f); err == nil || f["uid"] == nil {
+		return err
+	}
+	get := &appsGetCmd{appArgs{c.apiFlags, alias(*c.UID)}}
+	found, err := readExisting(sh, api, err, fmt.Sprintf("the application %q", *c.UID), get.appRoute(), f)
+	if err != nil {
+		return err
+	}
+	found.differs(found.text("provider") != "", "it is an inbox")
+	return found.accept(sh, api, get)
 }
 
 type appsGetCmd struct {

@@ -3,6 +3,7 @@ package svixcmd
 import (
 	"bytes"
 	"encoding/json"
+	"fmt"
 	"maps"
 	"net/http"
 	"net/url"
@@ -112,17 +113,22 @@ type eventTypesCreateCmd struct {
 	eventTypeFlags `embed:""`
 }
 
-// Run creates the event type.
+// Run creates the event type, unless it exists as asked.
 func (c *eventTypesCreateCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	f, err := c.fields(sh)
 	if err != nil {
 		return err
 	}
-	f["name"] = c.Name
-	if c.Description == nil {
-		f["description"] = "" // the API requires the field
+	request := fields{"name": c.Name, "description": ""} // the API requires a description
+	maps.Copy(request, f)
+	if err = eventTypeView.Show(sh, api, http.MethodPost, eventTypesRoute, request); err == nil {
+		return nil
 	}
-	return eventTypeView.Show(sh, api, http.MethodPost, eventTypesRoute, f)
+	found, err := readExisting(sh, api, err, fmt.Sprintf("the event type %q", c.Name), c.route(), f)
+	if err != nil {
+		return err
+	}
+	return found.accept(sh, api, &eventTypesGetCmd{c.eventTypeArgs})
 }
 
 type eventTypesGetCmd struct {

@@ -2,6 +2,7 @@ package svixcmd
 
 import (
 	"cmp"
+	"encoding/json"
 	"fmt"
 	"net/http"
 	"slices"
@@ -176,7 +177,7 @@ func (c *inboxesCreateCmd) Help() string {
     --forward-to https://app.example.com/webhooks/stripe`
 }
 
-// Run creates the inbox, and prints how to continue.
+// Run creates the inbox, unless it exists as asked, and prints how to continue.
 func (c *inboxesCreateCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	if c.Provider == nil && c.Rules == nil {
 		return exit.Usagef("--provider is required: `harepost inboxes providers` lists them, and --rules describes any other")
@@ -187,7 +188,7 @@ func (c *inboxesCreateCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	}
 	f["uid"] = c.Name
 	setField(f, "forwardTo", c.ForwardTo)
-	return c.inboxView(func(in *inbox) {
+	err = c.inboxView(func(in *inbox) {
 		printSetup(sh, in)
 		if c.ForwardTo == nil {
 			c.printForwardingSteps(sh, in)
@@ -196,6 +197,40 @@ func (c *inboxesCreateCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 		}
 		terminal.PrintField(sh, "to check", c.command("inboxes get", in.ref()))
 	}).Show(sh, api, http.MethodPost, inboxesRoute, f)
+	if err != nil {
+		return c.acceptExisting(sh, api, err, f)
+	}
+	return nil
+}
+
+// acceptExisting shows the inbox whose name has caused a refusal, if it is as asked.
+func (c *inboxesCreateCmd) acceptExisting(sh *terminal.Shell, api *remote.Session, refusal error, asked fields) error {
+	get := &inboxesGetCmd{inboxArgs{c.apiFlags, c.Name}}
+	found, err := readExisting(sh, api, refusal, fmt.Sprintf("the inbox %q", c.Name), get.inboxRoute(), asked)
+	if err != nil {
+		return err
+	}
+	if c.Provider != nil {
+		has := found.text("provider")
+		found.differs(provider.Find(has) != provider.Find(strings.ToLower(*c.Provider)), fmt.Sprintf("--provider is %q, not %q", has, *c.Provider))
+	}
+	if text, isGiven := asked["rules"].(json.RawMessage); isGiven {
+		var rules provider.Rules
+		_ = json.Unmarshal(text, &rules) // the server has checked them
+		rules.Validate()                 // adds the defaults
+		found.compare("--rules", found.shown["rules"], rules)
+	}
+	if c.ForwardTo != nil {
+		forwards := false
+		for page, err := range svixapi.Pages[endpoint](sh.Ctx, api, appsRoute.Item(found.text("id")).Sub("/endpoint").Path, nil, 0) {
+			if err != nil {
+				return api.Explain(err)
+			}
+			forwards = forwards || slices.ContainsFunc(page.Data, func(e endpoint) bool { return isSameURL(e.URL, *c.ForwardTo) })
+		}
+		found.differs(!forwards, "none of its endpoints has the URL of --forward-to")
+	}
+	return found.accept(sh, api, get)
 }
 
 type inboxesGetCmd struct {

@@ -174,3 +174,18 @@ func TestCustomerCannotMoveHiddenHeadersToAnotherURL(t *testing.T) {
 	ep.Patch("/headers", `{"headers":{"X-API-Key":null}}`).Is(204)
 	ep.Patch("", `{"url":"https://third.example.com/"}`).Is(200)
 }
+
+func TestConflictOfAUIDLetsNoCustomerGuessAHeader(t *testing.T) {
+	_, org := serve(t)
+	const body = `{"url":%q,"uid":"erp","headers":{"Authorization":%q}}`
+	app := org.NewApp()
+	app.Post("/endpoint", body, svixuser.UnusedURL, "hush").Is(201)
+	app.Post("/endpoint", body, svixuser.UnusedURL, "guess").Is(409).Mentions("differs in the header Authorization")
+	customer := app.As(app.CustomerToken())
+	guess := func(value string) string {
+		return customer.Post("/endpoint", body, svixuser.UnusedURL, value).Is(409).Text("detail")
+	}
+	if wrong, right := guess("guess"), guess("hush"); wrong != right {
+		t.Errorf("a wrong guess gets %q, and the right one %q", wrong, right)
+	}
+}
