@@ -33,7 +33,10 @@ func TestProductionPageLeadsToAWorkingServer(t *testing.T) {
 	for _, m := range matchesInFile(t, manual+"production.md", `(?m)^## (\d\. .*)$`) {
 		steps = append(steps, page(m[1]))
 	}
-	script := readText(t, "testdata/production/machine.sh") + "set -x\n" + strings.Join(steps, "") + readText(t, "testdata/production/checks.sh")
+	// The steps run twice, and the second run must change nothing.
+	allSteps := strings.Join(steps, "")
+	script := readText(t, "testdata/production/machine.sh") + "set -x\n" + allSteps + "first=$(inventory)\n" +
+		"echo whsec_from_stripe >/root/stripe.txt\n" + allSteps + "test \"$first\" = \"$(inventory)\"\n" + readText(t, "testdata/production/checks.sh")
 	// The last section repeats step 1, and then steps 3, 4 and 7.
 	script += "lose_machine\n" + steps[0] + page("After a real loss") + steps[2] + steps[3] + steps[6] + "harepost messages list stripe | has invoice.paid\n"
 

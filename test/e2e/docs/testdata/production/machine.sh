@@ -26,7 +26,7 @@ systemctl() {
 	case "$*" in
 	daemon-reload) systemd-analyze verify /etc/systemd/system/harepost.{service,socket} ;;
 	"reload-or-restart nginx") test -s /run/nginx.pid || nginx ;;
-	"enable --now harepost.socket harepost.service") start_unit ;;
+	"enable --now harepost.socket harepost.service") test -n "${server-}" || start_unit ;;
 	*) echo "the test does not know: systemctl $*" && return 1 ;;
 	esac
 }
@@ -53,11 +53,20 @@ start_unit() {
 	server=$!
 }
 
+# inventory prints the secrets' checksums, and the ids of the objects that the page creates.
+inventory() {
+	sha256sum /etc/harepost/{admin-token,keys}
+	for list in "accounts list" "keys list" "event-types list" "apps list" "inboxes list" "endpoints list stripe" "schedules list"; do
+		harepost $list | cut -d' ' -f1
+	done
+}
+
 # lose_machine leaves the backups and a plain copy of /etc/harepost. The server's user gets another id.
 lose_machine() {
 	harepost backup --now
 	kill -KILL $server
 	wait $server || true
+	unset server
 	rm -r /var/lib/harepost /etc/systemd/system/harepost.*
 	chown -R root:root /etc/harepost
 	local id
