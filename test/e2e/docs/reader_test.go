@@ -266,7 +266,7 @@ type terminal struct {
 }
 
 // ready matches the messages that programs print once they accept connections.
-var ready = regexp.MustCompile(`"msg":"serving"|msg=serving|Listening on |Forwarding to |forwarding|listening|waiting for messages|Server is ready`)
+var ready = regexp.MustCompile(`"msg":"serving"|msg=serving|Listening on |Forwarding to |forwarding|listening|waiting for messages|waiting for other nodes|Server is ready`)
 
 func (r *reader) startTerminal(at string, b block) {
 	ctx, cancel := context.WithCancel(context.Background()) // t.Context is canceled before stop can send SIGINT
