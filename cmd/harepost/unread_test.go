@@ -33,13 +33,19 @@ func TestServeRefusesAVariableThatNoCommandReads(t *testing.T) {
 		"HAREPOST_MEMORY_LIMIT=hush":       "HAREPOST_MEMORY_BUDGET_BYTES",
 		"HAREPOST_BACKUP_DIR=":             "HAREPOST_BACKUP_TO",
 		"HAREPOST_data_dir=hush":           "HAREPOST_DATA_DIR",
-		"HAREPOST_APIKEY=hush":             "HAREPOST_API_KEY",
-		"HAREPOST_TEST_PROGRAM=hush":       "",
+		"HAREPOST_ENCRYPTON_KEY=hush":      "HAREPOST_ENCRYPTION_KEY_FILE",
+		"HAREPOST_EVENT_SECRET=hush":       "HAREPOST_EVENTS_SECRET",
+		"HAREPOST_JWT_SECRET=hush":         "HAREPOST_SVIX_JWT_SECRET",
+
+		// These may be guesses, but no setting is near.
+		"HAREPOST_INBOX_SECRET=hush": "",
+		"HAREPOST_MASTER_KEY=hush":   "",
+		"HAREPOST_S3_BUCKET=hush":    "",
+		"HAREPOST_DATABASE_URL=hush": "",
 
 		// These resemble the variables of a service.
-		"HAREPOST_PORT=8080":     "",
-		"HAREPOST_NODE_NAME=n1":  "HAREPOST_NODE_ID",
-		"HAREPOST_ENV_MODE=hush": "",
+		"HAREPOST_PORT=8080":    "",
+		"HAREPOST_NODE_NAME=n1": "HAREPOST_NODE_ID",
 	} {
 		name, _, _ := strings.Cut(pair, "=")
 		want := "harepost: no command reads the variable " + name + ": remove or rename it"
@@ -49,6 +55,18 @@ func TestServeRefusesAVariableThatNoCommandReads(t *testing.T) {
 		if status, output := checkAmong(t, pair); status != exit.Usage || !strings.HasPrefix(output, want+"\n") || strings.Contains(output, "hush") {
 			t.Errorf("%s: status %d, %s", pair, status, output)
 		}
+	}
+}
+
+func TestServeAcceptsAVariableThatCannotBeASetting(t *testing.T) {
+	t.Parallel()
+	environ := []string{"export HAREPOST_VERSION=1"}
+	for name := range strings.FieldsSeq(`VERSION IMAGE IMAGE_TAG TAG ENABLED ENV_MODE SIGNING_SECRET SIGNING_SECRET_FILE WEBHOOK_SECRET SECRET
+		TOKEN APIKEY API_URL BASE_URL CALLBACK_URL APP_ID APP_NAME ENDPOINT_ID EVENT_TYPE QUEUE`) {
+		environ = append(environ, "HAREPOST_"+name+"=1")
+	}
+	if status, output := checkAmong(t, environ...); status != exit.OK {
+		t.Errorf("status %d, %s", status, output)
 	}
 }
 
@@ -65,12 +83,12 @@ func TestServeRefusesANameWithTextAroundIt(t *testing.T) {
 
 func TestUnreadVariablesStopServeAndTheCommandThatTheyAreNear(t *testing.T) {
 	t.Parallel()
-	environ := []string{"HAREPOST_DATADIR=x", "HAREPOST_JSOM=true"}
+	environ := []string{"HAREPOST_DATADIR=x", "HAREPOST_LISTN=x", "HAREPOST_JSOM=true"}
 	for line, want := range map[string]struct {
 		status int
 		text   string
 	}{
-		"serve":           {exit.Usage, "\"HAREPOST_DATA_DIR\"?\nno command reads the variable HAREPOST_JSOM"}, // all of them, before the missing flag
+		"serve":           {exit.Usage, "\"HAREPOST_DATA_DIR\"?\nno command reads the variable HAREPOST_LISTN"}, // all of them, before the missing flag
 		"serve --help":    {exit.OK, "--data-dir"},
 		"version":         {exit.Usage, `HAREPOST_JSOM: remove or rename it; did you mean "HAREPOST_JSON"?`},
 		"completion bash": {exit.OK, "complete"},

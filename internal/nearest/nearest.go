@@ -11,6 +11,8 @@ const (
 	maxSuggestions = 3
 	maxChars       = 256 // longer texts are not compared
 	minPartChars   = 3
+
+	minMistypedWordChars = 6 // one error turns a shorter word into another, such as "tag" into "lag"
 )
 
 // Names returns up to three names that differ from text by case or by typing errors, or else that
@@ -48,29 +50,41 @@ func Mistyped(text string, names []string) []string {
 	return near[:min(len(near), maxSuggestions)]
 }
 
-// ByWords returns up to three names that share words with text, as a renamed or guessed setting does.
-// Words end at "-" and "_". The name with the most letters in shared words comes first, and among
-// equals the one with the smallest distance.
+// genericWords say what kind of value a setting has, or what it belongs to, but not what it is about.
+var genericWords = strings.Fields("account api app endpoint file id in key no per secret to token url version")
+
+// ByWords returns up to three names that share a topic and half of text's letters with it, as a renamed
+// or guessed setting does. The name with the most letters in shared words comes first, and among equals
+// the one with the smallest distance.
 func ByWords(text string, names []string) []string {
 	if len(text) > maxChars {
 		return nil
 	}
-	words := func(name string) []string {
-		return strings.FieldsFunc(strings.ToLower(name), func(c rune) bool { return c == '-' || c == '_' })
-	}
-	typed := words(text)
-	shared := func(name string) (letters int) {
-		for _, word := range words(name) {
-			if slices.Contains(typed, word) {
-				letters += len(word)
-			}
-		}
-		return letters
-	}
+	shared := func(name string) int { return len(strings.Join(sharedWords(text, name), "")) }
 	far := func(name string) int { return distance([]rune(strings.ToLower(text)), []rune(strings.ToLower(name))) }
-	near := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return shared(name) == 0 })
+	letters := len(strings.Join(words(text), ""))
+	near := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !SharesTopic(text, name) || 2*shared(name) < letters })
 	slices.SortStableFunc(near, func(a, b string) int { return cmp.Or(shared(b)-shared(a), far(a)-far(b)) })
 	return near[:min(len(near), maxSuggestions)]
+}
+
+// SharesTopic reports whether text has a word of name other than a generic one such as "secret".
+func SharesTopic(text, name string) bool {
+	return slices.ContainsFunc(sharedWords(text, name), func(word string) bool { return !slices.Contains(genericWords, word) })
+}
+
+// sharedWords returns the words of text that name has too. A long word may have a typing error.
+func sharedWords(text, name string) []string {
+	return slices.DeleteFunc(words(text), func(word string) bool {
+		return !slices.ContainsFunc(words(name), func(other string) bool {
+			return word == other || len(word) >= minMistypedWordChars && distance([]rune(word), []rune(other)) == 1
+		})
+	})
+}
+
+// words splits a name at "-" and "_".
+func words(name string) []string {
+	return strings.FieldsFunc(strings.ToLower(name), func(c rune) bool { return c == '-' || c == '_' })
 }
 
 // distance counts the insertions, deletions, replacements and swaps of neighbours that turn a into b.

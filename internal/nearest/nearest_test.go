@@ -28,7 +28,8 @@ func TestNamesAreTypingErrorsOrElseParts(t *testing.T) {
 func TestByWordsPrefersLongWordsAndThenSmallDistance(t *testing.T) {
 	names := []string{"rate-limit", "memory-budget-bytes", "backup-interval", "backup-to", "data-dir", "backup-keep-days", "backup-log-interval"}
 	for text, want := range map[string]string{
-		"MEMORY_LIMIT": "memory-budget-bytes,rate-limit",
+		"MEMORY_LIMIT": "memory-budget-bytes",
+		"signing-dir":  "",
 		"backup-dir":   "backup-to,backup-interval,backup-keep-days",
 		"datadir":      "",
 		"":             "",

@@ -15,18 +15,23 @@ import (
 	"github.com/harepost/harepost/internal/osfile"
 )
 
-// checkVariables refuses HAREPOST_ variables that no command reads. Serve refuses all of them, because a
-// setting that it ignored could lose data or leave it unencrypted. Another command refuses only a typing
-// error in one of its own variables.
+// A VariableReader is a command that also reads HAREPOST_ variables without a flag.
+type VariableReader interface {
+	OtherVariables() []string
+}
+
+// checkVariables refuses the HAREPOST_ variables that no command reads, if they may be a mistake. Serve
+// refuses all that may be meant as its settings, because a setting that it ignored could lose data or
+// leave it unencrypted. Another command refuses only a typing error in one of its own variables.
 func checkVariables(sh *terminal.Shell, grammar any, command *kong.Node) error {
 	own := variablesOf(command)
-	suspects := otherVariables(sh.Environ, own)
-	if command.Name != "serve" {
-		suspects = slices.DeleteFunc(suspects, func(v variable) bool {
-			near := nearest.Mistyped(v.name, own)
-			return len(near) == 0 || v.name != near[0] && strings.TrimRight(v.name, "_0123456789") == near[0] // a script's own, such as URL_2
-		})
-	}
+	suspects := slices.DeleteFunc(otherVariables(sh.Environ, own), func(v variable) bool {
+		near := nearest.Mistyped(v.name, own)
+		if command.Name == "serve" {
+			return len(near) == 0 && !mayBeSetting(v.name, own)
+		}
+		return len(near) == 0 || v.name != near[0] && strings.TrimRight(v.name, "_0123456789") == near[0] // a script's own, such as URL_2
+	})
 	if len(suspects) == 0 {
 		return nil
 	}
@@ -40,10 +45,19 @@ func checkVariables(sh *terminal.Shell, grammar any, command *kong.Node) error {
 		case v.isMalformed:
 			mistakes = append(mistakes, fmt.Errorf("the variable %s%s has other characters beside its name: write NAME=value", variablePrefix, v.name))
 		case !slices.Contains(known, v.name):
-			mistakes = append(mistakes, fmt.Errorf("no command reads the variable %s%s: remove or rename it%s", variablePrefix, v.name, suggestVariable(v.name, own, known)))
+			mistakes = append(mistakes, fmt.Errorf("no command reads the variable %s%s: remove or rename it%s", variablePrefix, v.name, suggestVariable(v.name, own)))
 		}
 	}
 	return errors.Join(mistakes...)
+}
+
+// foreignSetting matches the words that other servers have for an address, for storage and for encryption.
+var foreignSetting = regexp.MustCompile(`(?i)(^|_)(HOST|PORT|ADDRESS|BIND|SSL|PASSWORD|DATABASE|DB|STORAGE|BUCKET|S3|RETAIN|MASTER|ENCRYPT\w*)(_|$)|^KEY_?FILE$`)
+
+// mayBeSetting reports whether a name may be a guess at one of the server's settings. Other names, such as
+// VERSION or WEBHOOK_SECRET, belong to a deployment or an application that shares the environment.
+func mayBeSetting(name string, settings []string) bool {
+	return foreignSetting.MatchString(name) || slices.ContainsFunc(settings, func(setting string) bool { return nearest.SharesTopic(name, setting) })
 }
 
 // A variable is a HAREPOST_ variable of the environment. It has no value, which may be a secret.
@@ -86,9 +100,13 @@ func isOfService(pair string, environ []string) bool {
 // variablesOf returns the variables of a command and of its subcommands, without their prefix.
 func variablesOf(command *kong.Node) (names []string) {
 	for _, f := range command.Flags {
-		for _, name := range f.Envs {
-			names = append(names, strings.TrimPrefix(name, variablePrefix))
-		}
+		names = append(names, f.Envs...)
+	}
+	if reader, ok := command.Target.Addr().Interface().(VariableReader); ok {
+		names = append(names, reader.OtherVariables()...)
+	}
+	for i, name := range names {
+		names[i] = strings.TrimPrefix(name, variablePrefix)
 	}
 	for _, child := range command.Children {
 		names = append(names, variablesOf(child)...)
@@ -96,9 +114,9 @@ func variablesOf(command *kong.Node) (names []string) {
 	return names
 }
 
-// suggestVariable asks about the nearest variable. It prefers the command's own to the other known ones.
-func suggestVariable(name string, own, known []string) string {
-	near := slices.Concat(nearest.Mistyped(name, own), nearest.Mistyped(name, known), nearest.ByWords(name, own))
+// suggestVariable asks about the nearest of the command's variables, if one is near.
+func suggestVariable(name string, own []string) string {
+	near := slices.Concat(nearest.Mistyped(name, own), nearest.ByWords(name, own))
 	if len(near) == 0 {
 		return ""
 	}
