@@ -70,6 +70,18 @@ func TestServeAcceptsAVariableThatCannotBeASetting(t *testing.T) {
 	}
 }
 
+func TestDevServerRefusesAMisspeltKeyOrSecret(t *testing.T) {
+	t.Parallel()
+	for name, want := range map[string]string{
+		"APIKEY": `did you mean "HAREPOST_API_KEY"?`, "SIGNING_SECERT": `did you mean "HAREPOST_SIGNING_SECRET"?`,
+		"API_KEY": "are valid", "SIGNING_SECRET": "are valid", "API_URL": "are valid", "WEBHOOK_SECRET": "are valid",
+	} {
+		if _, output := runAmong(t, []string{"HAREPOST_" + name + "=1"}, "serve", "--check", "--dev", "--data-dir", "x"); !strings.Contains(output, want) {
+			t.Errorf("%s: %s", name, output)
+		}
+	}
+}
+
 func TestServeRefusesANameWithTextAroundIt(t *testing.T) {
 	t.Parallel()
 	for _, form := range []string{"export %s=hush", "\ufeff%s=hush", "%s =hush", `"%s=hush"`, "%s: hush=="} {

@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"strings"
 	"time"
 
 	"github.com/harepost/harepost/engine/delivery"
@@ -139,10 +140,6 @@ const (
 // NewKey generates an API key and returns it with its text, which is stored nowhere. The text is
 // "hp_live_" and 32 characters of base62 (190 bits). random must be cryptographically secure.
 func NewKey(random io.Reader, owner ID, now time.Time) (Key, string, error) {
-	id, err := randomID(random)
-	if err != nil {
-		return Key{}, "", err
-	}
 	text := []byte(keyPrefix)
 	var b [1]byte
 	for len(text) < len(keyPrefix)+keyChars {
@@ -153,8 +150,21 @@ func NewKey(random io.Reader, owner ID, now time.Time) (Key, string, error) {
 			text = append(text, base62[b[0]%62])
 		}
 	}
-	k := Key{Account: owner, ID: KeyID(id), Hash: HashKey(text), Prefix: string(text[:shownChars]), CreatedAt: now}
-	return k, string(text), nil
+	k, err := KeyOf(random, string(text), owner, now)
+	return k, string(text), err
+}
+
+// ErrNotKey means that a text does not have the form of an API key.
+var ErrNotKey = errors.New(`it is not "hp_live_" and 32 letters or digits`)
+
+// KeyOf returns the API key with a given text and a random id, or ErrNotKey.
+func KeyOf(random io.Reader, text string, owner ID, now time.Time) (Key, error) {
+	chars, ok := strings.CutPrefix(text, keyPrefix)
+	if !ok || len(chars) != keyChars || strings.Trim(chars, base62) != "" {
+		return Key{}, ErrNotKey
+	}
+	id, err := randomID(random)
+	return Key{Account: owner, ID: KeyID(id), Hash: HashKey([]byte(text)), Prefix: strings.Clone(text[:shownChars]), CreatedAt: now}, err
 }
 
 // HashKey returns the stored hash of a key. With 190 random bits, a key needs neither a salt nor a

@@ -138,3 +138,72 @@ func TestDevPrintsWorkingCurlLine(t *testing.T) {
 	f("over TLS with a name", tls("harepost.example")...)
 	f("over TLS with any name", tls("*.harepost.example")...)
 }
+
+const (
+	givenKey    = "hp_live_0123456789abcdefghijABCDEFGHIJxy"
+	givenSecret = "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw"
+)
+
+// restartWith stops the server if it runs, and starts it with a key and a secret in its environment.
+func (s *serverProcess) restartWith(key, secret string) {
+	s.t.Helper()
+	if s.URL != "" {
+		s.stop()
+	}
+	s.Env = []string{"HAREPOST_API_KEY=" + key, "HAREPOST_SIGNING_SECRET=" + secret}
+	s.start()
+}
+
+func TestDevAccountGetsAGivenKeyAndSecretAndNeverShowsThem(t *testing.T) {
+	t.Parallel()
+	s := newServer(t, "--dev")
+	file := filepath.Join(s.DataDir, devAccountFile)
+	// f restarts the server, which must then accept key and sign with the given secret.
+	f := func(keyValue, secretValue, key string) {
+		t.Helper()
+		s.restartWith(keyValue, secretValue)
+		if _, text := s.request(http.MethodGet, "/v1/signing-secret", key, ""); !strings.Contains(text, givenSecret) {
+			t.Errorf("the secret: %s", text)
+		}
+		cmdtest.Eventually(t, `"sign":true}'`, s.Process.Stdout.String)
+		kept, err := os.ReadFile(file)
+		if shown := s.Process.Stdout.String() + s.logs() + string(kept); err != nil || strings.Contains(shown, key) || strings.Contains(shown, givenSecret) {
+			t.Errorf("%v, or a given value is in\n%s", err, shown)
+		}
+	}
+	f(givenKey, givenSecret, givenKey)
+	f(`"`+givenKey+`"`, givenSecret, givenKey)
+	f("", "", givenKey)
+	if err := os.Remove(file); err != nil {
+		t.Fatal(err)
+	}
+	otherKey := strings.Replace(givenKey, "xy", "yz", 1)
+	f(otherKey, "", otherKey)
+	s.wantAccess("the replaced key", givenKey, http.StatusUnauthorized)
+}
+
+func TestDevServerIgnoresAValueThatItsAccountCannotHave(t *testing.T) {
+	t.Parallel()
+	s := startServer(t, "--dev", "--admin-token", givenKey)
+	_, created := s.request(http.MethodPost, "/v1/accounts", "", `{"name":"other"}`)
+	othersKey := created[strings.Index(created, "hp_live_"):][:len(givenKey)]
+	for _, value := range []string{givenKey, othersKey, "hp_live_hush", "hp_oper_" + givenKey[len("hp_live_"):]} {
+		s.restartWith(value, value)
+		cmdtest.Eventually(t, "HAREPOST_API_KEY is ignored", s.logs)
+		cmdtest.Eventually(t, "HAREPOST_SIGNING_SECRET is ignored", s.logs)
+		cmdtest.Eventually(t, "whsec_", s.Process.Stdout.String)
+		if _, keys := s.request(http.MethodGet, "/v1/keys", s.devKey(), ""); strings.Count(keys, `"key_`) != 1 || strings.Contains(s.logs(), value) {
+			t.Errorf("with %s, the keys are %s, and the log is\n%s", value, keys, s.logs())
+		}
+	}
+}
+
+func TestGivenKeyHasNoEffectWithoutDev(t *testing.T) {
+	t.Parallel()
+	s := newServer(t, "--admin-token", testAdminToken)
+	s.restartWith(givenKey, givenSecret)
+	s.wantAccess("the given key", givenKey, http.StatusUnauthorized)
+	if _, accounts := s.request(http.MethodGet, "/v1/accounts", testAdminToken, ""); strings.Contains(accounts, "acc_") || strings.Contains(s.logs(), "is ignored") {
+		t.Errorf("the accounts are %s, and the log is\n%s", accounts, s.logs())
+	}
+}
