@@ -180,7 +180,7 @@ func (c *tour) recovery() {
 	must(c.MessageAttempt.Resend(c.ctx, app, id, endpoint, nil)) // a recovery leaves out test events
 	c.receive(id)
 	c.equal(c.awaitAttempt(id, 2).Status, models.MESSAGESTATUS_SUCCESS)
-	c.equal(*must(api.GetStats(c.ctx, app, endpoint, nil)), models.EndpointStats{Success: 3, Fail: 1})
+	c.equal(*must(api.GetStats(c.ctx, app, endpoint, nil)), models.EndpointStats{Success: 2}) // without the test event
 
 	later := time.Now().Add(time.Hour) // so that nothing is sent
 	c.equal(string(must(api.ReplayMissing(c.ctx, app, endpoint, models.ReplayIn{Since: later}, nil)).Task), "endpoint.replay")

@@ -142,7 +142,7 @@ receiverStatus = 200;
 equal((await endpoint.recover("shop", "erp", { since: shop.createdAt })).task, "endpoint.recover");
 await messageAttempt.resend("shop", failed.id, "erp"); // a recovery leaves out test events
 equal((await awaitAttempt(failed.id, 2, example)).status, 0);
-equal(await endpoint.getStats("shop", "erp"), { success: 3, fail: 1, pending: 0, sending: 0, canceled: 0 });
+equal(await endpoint.getStats("shop", "erp"), { success: 2, fail: 0, pending: 0, sending: 0, canceled: 0 }); // without the test event
 
 // Transformations. Version 2.x has a group for them, which the recording client does not follow.
 const scripts = library === "svix1"
