@@ -192,21 +192,21 @@ func sameAddress(res *Result) []netip.Addr {
 	return []netip.Addr{res.RemoteIP}
 }
 
-// open connects to one of addrs and does the TLS handshake. If that is refused, it tries a wider offer.
+// open connects to one of addrs and does the TLS handshake. If that gets no response, it tries a
+// shorter offer, and if it is refused, a wider one.
 func (d *dialer) open(dest destination, addrs []netip.Addr, protocols []string, req *Request, res *Result) (*conn, *fault) {
 	var known quirks
 	if dest.tls {
 		known = d.protocols.quirks(dest, time.Now())
 	}
-	if dest.tls && known&(legacyTLS|onlyTLS12) == 0 && d.tls.usesMLKEM.get(dest) {
-		c, f, refused := d.openOnce(dest, addrs, protocols, known|expectsMLKEM, req, res)
-		// With TLS 1.2, the lack of a curve can also end the handshake after the certificate.
-		if f == nil || f == faultNotHTTP1 || !refused && f.code != CodeTLSFailure {
-			return c, f
+	c, f, refused := d.openAsKnown(dest, addrs, protocols, known, req, res)
+	if f == faultTLSSilent && known.sendsLongHello() {
+		known |= shortHello
+		c, f, refused = d.openOnce(dest, sameAddress(res), protocols, known, req, res)
+		if f == nil || f == faultNotHTTP1 || refused { // the short hello has arrived
+			d.protocols.addQuirks(dest, shortHello, time.Now())
 		}
-		addrs = sameAddress(res)
 	}
-	c, f, refused := d.openOnce(dest, addrs, protocols, known, req, res)
 	if !refused || known&legacyTLS != 0 {
 		return c, f
 	}
@@ -215,6 +215,19 @@ func (d *dialer) open(dest destination, addrs []netip.Addr, protocols []string, 
 		d.protocols.addQuirks(dest, legacyTLS, c.made)
 	}
 	return c, f
+}
+
+// openAsKnown is openOnce with the offer that has suited dest so far.
+func (d *dialer) openAsKnown(dest destination, addrs []netip.Addr, protocols []string, known quirks, req *Request, res *Result) (_ *conn, _ *fault, refused bool) {
+	if dest.tls && known.sendsLongHello() && d.tls.usesMLKEM.get(dest) {
+		c, f, refused := d.openOnce(dest, addrs, protocols, known|expectsMLKEM, req, res)
+		// With TLS 1.2, the lack of a curve can also end the handshake after the certificate.
+		if f == nil || f == faultNotHTTP1 || !refused && f.code != CodeTLSFailure {
+			return c, f, false
+		}
+		addrs = sameAddress(res)
+	}
+	return d.openOnce(dest, addrs, protocols, known, req, res)
 }
 
 // openOnce makes one connection. refused reports that its server accepts nothing of the TLS offer.
@@ -244,6 +257,9 @@ func (d *dialer) openOnce(dest destination, addrs []netip.Addr, protocols []stri
 		case !offeredBoth && refusesHTTP1(err):
 			s.Close()
 			return nil, faultNotHTTP1, false
+		case timedOut(err) && s.received.Load() == 0:
+			s.Close()
+			return nil, faultTLSSilent, false
 		case err != nil:
 			s.Close()
 			return nil, c.trust.handshakeFault(err, dest.host), c.refusesOffer(err)

@@ -42,6 +42,10 @@ func (h *handshaker) handshake(c *conn, req *Request, deadline time.Time, protoc
 		config.VerifyConnection = c.trust.verifyCurrent
 	}
 	s := &steppedSocket{socket: c.socket, trust: c.trust, queue: h.cpu, deadline: deadline}
+	if q.sendsLongHello() {
+		s.reserved = time.Until(deadline) / 2
+		s.deadline = deadline.Add(-s.reserved)
+	}
 	c.steps, c.tls = s, tls.Client(s, config)
 	c.Conn = c.tls
 	if waited, err = s.run(c.tls); err != nil {
@@ -67,6 +71,7 @@ type steppedSocket struct {
 	queue    *cpuQueue
 	cpu      *cpuUser // nil between handshakes
 	deadline time.Time
+	reserved time.Duration // for another handshake; added to deadline when the first byte arrives
 	waited   time.Duration // for the CPU, since the last call of end
 	more     bool          // the last read filled its buffer
 
@@ -101,10 +106,15 @@ func (s *steppedSocket) beginStep() error {
 	if !ok {
 		return faultNoCPU
 	}
-	if waited == 0 {
+	return s.extend(waited)
+}
+
+// extend moves the deadline.
+func (s *steppedSocket) extend(by time.Duration) error {
+	if by == 0 {
 		return nil
 	}
-	s.deadline = s.deadline.Add(waited)
+	s.deadline = s.deadline.Add(by)
 	return s.SetDeadline(s.deadline)
 }
 
@@ -127,6 +137,10 @@ func (s *steppedSocket) Read(p []byte) (n int, err error) {
 	if n, err = s.socket.Read(p); err != nil {
 		return n, err
 	}
+	if err := s.extend(s.reserved); err != nil {
+		return 0, err
+	}
+	s.reserved = 0
 	if err := s.beginStep(); err != nil {
 		return 0, err
 	}

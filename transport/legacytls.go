@@ -11,6 +11,10 @@ import (
 // versions and suites. Without Options.LegacyTLS it ends as soon as the server has chosen one of
 // them, and only serves to name the cause. It also leaves out the post-quantum key share, whose
 // size some servers and firewalls cannot handle.
+//
+// Some firewalls drop a ClientHello of two packets, and reset nothing. So a long hello gets only half
+// of the time for the first byte of its response, which is one of at least two round trips. A short
+// hello follows. If that works, it is remembered, because each new connection would wait as long.
 
 // quirks are the ways in which handshakes with a host differ from the usual one.
 type quirks uint8
@@ -19,15 +23,19 @@ const (
 	legacyTLS    quirks = 1 << iota // offer outdated TLS too
 	onlyTLS12                       // see noPostHandshakeAuth
 	renegotiates                    // resume no session
+	shortHello                      // offer no post-quantum key share and no session ticket
 
 	quirkKinds = iota // that a protocolSet remembers
 
 	expectsMLKEM quirks = 1 << quirkKinds // see postquantum.go
 )
 
+// sendsLongHello reports whether the ClientHello has the post-quantum key share.
+func (q quirks) sendsLongHello() bool { return q&(legacyTLS|onlyTLS12|shortHello) == 0 }
+
 // apply changes the configuration of a handshake.
 func (q quirks) apply(config *tls.Config) {
-	if q&renegotiates != 0 {
+	if q&(renegotiates|shortHello) != 0 {
 		config.ClientSessionCache = nil
 	}
 	if q&expectsMLKEM != 0 {
@@ -35,6 +43,8 @@ func (q quirks) apply(config *tls.Config) {
 	}
 	if q&legacyTLS != 0 {
 		config.MinVersion, config.CipherSuites = tls.VersionTLS10, legacySuites
+	}
+	if q&(legacyTLS|shortHello) != 0 {
 		config.CurvePreferences = []tls.CurveID{tls.X25519, tls.CurveP256, tls.CurveP384, tls.CurveP521}
 	}
 	if q&onlyTLS12 != 0 {

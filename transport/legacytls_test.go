@@ -1,10 +1,12 @@
 package transport
 
 import (
+	"bufio"
 	"crypto/rand"
 	"crypto/rsa"
 	"crypto/tls"
 	"crypto/x509"
+	"encoding/binary"
 	"errors"
 	"math/big"
 	"net"
@@ -100,6 +102,61 @@ func TestReceiverThatRefusesALongHelloIsReached(t *testing.T) {
 	}
 	if q := tr.dialer.protocols.quirks(destination{host: "127.0.0.1", port: addr.Port(), tls: true}, time.Now()); q != 0 {
 		t.Errorf("one refusal has lowered later offers: %b", q)
+	}
+}
+
+// droppingFirewall passes a connection to serve unless its first record is longer than maxBytes.
+func droppingFirewall(maxBytes int, dropped *atomic.Int32, serve func(net.Conn)) func(net.Conn) {
+	return func(c net.Conn) {
+		r := bufio.NewReader(c)
+		if head, err := r.Peek(5); err == nil && int(binary.BigEndian.Uint16(head[3:])) <= maxBytes {
+			serve(peekedConn{c, r})
+			return
+		}
+		dropped.Add(1)
+		discard(c)
+	}
+}
+
+type peekedConn struct {
+	net.Conn
+	r *bufio.Reader
+}
+
+func (c peekedConn) Read(p []byte) (int, error) { return c.r.Read(p) }
+
+func TestReceiverBehindAFirewallThatDropsALongHelloIsReached(t *testing.T) {
+	t.Parallel()
+	ca := newAuthority(t)
+	config := &tls.Config{Certificates: []tls.Certificate{ca.issue(nil, "127.0.0.1")}}
+	serve := ca.secure(config, func(c *tls.Conn) { responding(always(reply(200, "", "Connection: close")))(c) })
+	var dropped atomic.Int32
+	req := overTLS(to(receiver(t, droppingFirewall(1200, &dropped, serve)), "POST", "/", "{}"))
+	var tr *Transport
+	for req.Timeout = 100 * time.Millisecond; ; req.Timeout *= 2 { // a busy machine needs longer
+		tr = open(t, trust(ca))
+		if res := do(tr, req); res.Outcome == Delivered {
+			break
+		} else if req.Timeout > 3*time.Second {
+			t.Fatal(res.Error())
+		}
+	}
+	before := dropped.Load()
+	req.Timeout = patience
+	if res := do(tr, req); res.Outcome != Delivered || dropped.Load() != before {
+		t.Errorf("the next connection: %q, after %d more long hellos", res.Error(), dropped.Load()-before)
+	}
+}
+
+func TestSilenceAfterEveryHelloAdvisesNoLongerTimeoutAndIsNotRemembered(t *testing.T) {
+	t.Parallel()
+	tr, addr := open(t), receiver(t, discard)
+	res := timeOut(t, tr, overTLS(to(addr, "POST", "/", "{}")), faultTLSSilent)
+	if res.Code != CodeTimeout || res.TimedOut || !strings.Contains(res.Detail, "firewall") {
+		t.Errorf("got %q; blames the timeout: %t", res.Error(), res.TimedOut)
+	}
+	if q := tr.dialer.protocols.quirks(destination{host: "127.0.0.1", port: addr.Port(), tls: true}, time.Now()); q != 0 {
+		t.Errorf("silence has lowered later offers: %b", q)
 	}
 }
 

@@ -165,7 +165,7 @@ func always(response string) func(*http.Request, string) string {
 }
 
 // timeouts lists the faults of a timeout in the order of an attempt's phases.
-var timeouts = []*fault{faultTimeoutDNS, faultTimeoutConnect, faultTimeoutTLS, faultTimeoutWrite, faultTimeoutRead, faultTimeoutStream}
+var timeouts = []*fault{faultTimeoutDNS, faultTimeoutConnect, faultTLSSilent, faultTimeoutTLS, faultTimeoutWrite, faultTimeoutRead, faultTimeoutStream}
 
 // timeOut makes an attempt to a peer that hangs in the phase of want, and checks that req's timeout
 // ends it. The time to reach that phase depends on the machine, so the timeout doubles for as long

@@ -170,6 +170,7 @@ var (
 	faultTimeoutDNS     = &fault{CodeTimeout, "no address of the target within the timeout"}
 	faultTimeoutConnect = &fault{CodeTimeout, "no connection within the timeout"}
 	faultTimeoutTLS     = &fault{CodeTimeout, "no TLS session within the timeout"}
+	faultTLSSilent      = &fault{CodeTimeout, "the target accepted the connection, but did not respond to the TLS handshake: check that it serves HTTPS on this port, and that no firewall drops the handshake"}
 	faultTimeoutWrite   = &fault{CodeTimeout, "the target did not take the request within the timeout"}
 	faultTimeoutRead    = &fault{CodeTimeout, "no response within the timeout"}
 	faultTimeoutStream  = &fault{CodeTimeout, "the target began a 2xx response, but did not end it within the timeout"}

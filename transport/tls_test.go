@@ -202,7 +202,6 @@ func TestTLSHandshakeTrouble(t *testing.T) {
 		{"plain HTTP", func(c net.Conn) { io.WriteString(c, reply(400, "speak TLS")); discard(c) }, faultTLSNot},
 		{"closes", func(c net.Conn) { c.Read(make([]byte, 1)); c.(*net.TCPConn).SetLinger(0) }, faultTLSClosed},
 		{"closes politely", func(c net.Conn) { bufio.NewReader(c).Peek(5); c.(*net.TCPConn).CloseWrite(); discard(c) }, faultTLSClosed},
-		{"stalls", discard, faultTimeoutTLS},
 		{"stalls half-way", func(c net.Conn) { io.WriteString(c, "\x16\x03\x03\x00\x7a\x02"); discard(c) }, faultTimeoutTLS},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
