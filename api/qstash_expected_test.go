@@ -286,10 +286,18 @@ func (o *qstashObserver) change() {
 	o.ask("POST /v2/dlq/retry/{dlqId}", "")
 	o.ask("DELETE /v2/dlq?count=1&cursor={cursor}", "")
 	o.ask("POST /v2/dlq/retry?count=1&cursor={cursor}", "")
+	for _, route := range []string{"POST /v2/dlq/retry/multi", "DELETE /v2/dlq/multi"} {
+		o.ask(route, `{"dlqIds":["`+o.failMessages(o.key, startReceiver(o.t, 500).url, "", 1)[0]+`-1"]}`)
+	}
+	for _, route := range []string{"POST /v2/dlq/retry/bulk", "DELETE /v2/dlq/bulk"} {
+		o.values["{actionId}"] = o.ask(route, `{"label":"1"}`)["actionId"].(string)
+		o.ask("GET /v2/bulkActions/{actionId}", "")
+	}
 	o.values["{message}"] = o.publish(o.key, o.values["{url}"], "", inAnHour)
 	o.ask("POST /v2/messages/{message}/retry", "")
 	o.awaitFinal(o.key, o.values["{message}"])
-	o.ask("DELETE /v2/messages?count=1&"+period, "")
+	o.values["{message}"] = o.publish(o.key, o.values["{url}"], "", inAnHour)
+	o.ask("DELETE /v2/messages?count=1&"+period, `{"messageId":"{message}"}`)
 
 	for range 2 { // the second round is deduplicated
 		o.ask("POST /v2/publish/{group}", "", inAnHour, "Upstash-Deduplication-Id: group")

@@ -120,9 +120,9 @@ func TestQStashFiltersTakeAnyValueOfEveryField(t *testing.T) {
 	cancel("", `{"messageIds":[]}`, 0)
 	cancel("", `{"messageIds":["`+ids["A"]+`","`+ids["x"]+`","nonsense"]}`, 2)
 	cancel("messageIds="+ids["A"], "", 0)
-	cancel("label=all", `{"count":1}`, 1)
+	cancel("label=z", `{"count":1}`, 1)
 	f("state=IN_PROGRESS", "BCy")
-	cancel("count=100&cursor=", "", 3)
+	cancel("count=1&cursor=", "", 3) // count limits nothing
 	cancel("", "", 0)
 }
 
@@ -130,7 +130,7 @@ func TestQStashBulkOperationsRefuseMistypedFilters(t *testing.T) {
 	t.Parallel()
 	s, key := startDev(t)
 	id := s.publish(key, nowhere, "", inAnHour)
-	for _, route := range []string{"DELETE /v2/messages", "DELETE /v2/dlq", "POST /v2/dlq/retry"} {
+	for _, route := range []string{"DELETE /v2/messages", "DELETE /v2/dlq", "POST /v2/dlq/retry", "DELETE /v2/dlq/bulk", "POST /v2/dlq/retry/bulk"} {
 		method, path, _ := strings.Cut(route, " ")
 		f := func(query, body string, words ...string) {
 			t.Helper()

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"maps"
 	"math"
+	"net/url"
 	"slices"
 	"strings"
 	"testing"
@@ -406,4 +407,32 @@ func TestPublishAllocatesLittleMoreThanASend(t *testing.T) {
 	if got := count(ctx, 200); got > send+more {
 		t.Errorf("%.0f allocations, and %.0f for a send", got, send)
 	}
+}
+
+func TestPublishTakesOptionsFromTheQuery(t *testing.T) {
+	t.Parallel()
+	s, key := startSealed(t)
+	read := func(destination string, headers ...string) *response {
+		return s.do("GET", "/v2/messages/"+s.publish(key, destination, "", headers...), key, "")
+	}
+	got := read(nowhere + "?a=1&upstash-delay=100s&%55pstash-Retries=5&upstash-forward-x-shop=a%20b&b=%2F")
+	got.wantParts(200, `"url":"`+nowhere+`?a=1&b=%2F"`, `"maxRetries":5`, `"X-Shop":["a b"]`)
+	if m := got.want(200); m["notBefore"].(float64)-m["createdAt"].(float64) < 90_000 {
+		t.Errorf("the message is not delayed: %s", got.body)
+	}
+	read(nowhere+"?upstash-delay=1h", inAnHour).wantParts(200, `"url":"`+nowhere+`"`)
+
+	// These parameters belong to the destination.
+	read(nowhere+"?upstash=1&x=upstash-delay", inAnHour).wantParts(200, `?upstash=1&x=upstash-delay"`)
+	read(url.QueryEscape(nowhere+"?upstash-retries=5"), inAnHour).wantParts(200, `?upstash-retries=5"`, `"maxRetries":3`)
+
+	publish := "/v2/publish/" + nowhere
+	s.do("POST", publish+"?upstash-retrys=5", key, "").refused(400, "Upstash-Retries")
+	s.do("POST", publish+"?upstash-delay=1s", key, "", inAnHour).refused(400, "upstash-delay", "two values")
+	s.do("POST", publish+"?upstash-forward-x=a%0D%0Ab", key, "").refused(400, "upstash-forward-x")
+	s.do("POST", publish+"?upstash-header-forward=true", key, "").refused(400, "Upstash-Forward-")
+	s.do("POST", "/v2/batch?upstash-delay=1h", key, `[{"destination":"`+nowhere+`"}]`).refused(400, "Upstash-Delay")
+
+	s.do("POST", "/v2/schedules/"+nowhere+"?upstash-cron=0+0+1+1+*&upstash-schedule-id=yearly", key, "")
+	s.do("GET", "/v2/schedules/yearly", key, "").wantParts(200, `"cron":"0 0 1 1 *"`, `"destination":"`+nowhere+`"`)
 }

@@ -143,6 +143,13 @@ test("a delayed message is run now or canceled", async () => {
   equal(pluck(await arrivals("/later"), "body"), ["0"]);
 });
 
+test("a cancel by a filter takes every match, although the library sends count=100", async () => {
+  const delayed = (/** @type {string} */ label) => ({ url: at("/canceled"), delay: "1d", label });
+  await client.batch([...Array(250).fill("many"), "other"].map(delayed));
+  equal(await client.messages.cancel({ filter: { label: "many" } }), { cancelled: 250 });
+  equal(await client.messages.cancel({ all: true }), { cancelled: 1 });
+});
+
 test("a URL group gets one message for each endpoint", async () => {
   const endpoints = ["one", "two"].map((name) => ({ name, url: at(`/group/${name}`) }));
   await client.urlGroups.addEndpoints({ name: "shops", endpoints });

@@ -55,7 +55,7 @@ func (a *API) publishToGroup(c *web.Call, s *engine.Send) error {
 // publishBatch handles POST /v2/batch. The libraries look at no item of the response, so one bad
 // message refuses all. Only a rate limit or a full disk can refuse a part.
 func (a *API) publishBatch(c *web.Call) error {
-	if err := cmp.Or(a.CheckSuspended(c.Account), a.Engine.CheckLoad(c.Account), checkBatchHeaders(c)); err != nil {
+	if err := cmp.Or(a.CheckSuspended(c.Account), a.Engine.CheckLoad(c.Account), refuseOptions(c, "a batch has none; give it in the headers of each message")); err != nil {
 		return err
 	}
 	raw, err := sendreq.SplitArray(c.HTTP.PostBody(), a.BatchSends)
@@ -92,16 +92,6 @@ func (a *API) publishBatch(c *web.Call) error {
 		text = b.appendItem(text, &b.items[i])
 	}
 	jsonenc.Write(c.HTTP, fasthttp.StatusOK, append(text, ']'))
-	return nil
-}
-
-// checkBatchHeaders refuses a message's option on the request of a batch, where it would have no effect.
-func checkBatchHeaders(c *web.Call) error {
-	for name, value := range c.HTTP.Request.Header.All() {
-		if option, ours := bytes.CutPrefix(name, []byte("Upstash-")); ours && len(value) > 0 && !isPassive(option) {
-			return problem.Refused("header "+problem.Quote(name), "a batch has none; give it in the headers of each message")
-		}
-	}
 	return nil
 }
 

@@ -11,7 +11,7 @@ import (
 )
 
 // pathDestination returns the destination at the end of the request's path, with the request's query
-// but without the token. Escapes stay as they are, unless the whole URL is escaped.
+// but without the token and the options. Escapes stay, unless the whole URL is escaped.
 func (d *draft) pathDestination() (string, error) {
 	var buf [256]byte
 	text := append(buf[:0], d.call.LastRawValue()...)
@@ -28,7 +28,7 @@ func (d *draft) pathDestination() (string, error) {
 	for more := len(query) > 0; more; {
 		var parameter []byte
 		parameter, query, more = bytes.Cut(query, []byte("&"))
-		if _, isToken := cutToken(parameter); !isToken {
+		if _, isToken := cutToken(parameter); !isToken && !isOption(parameter) {
 			text, separator = append(append(text, separator), parameter...), '&'
 		}
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/harepost/harepost/api/internal/sendreq"
 	"github.com/harepost/harepost/api/internal/web"
+	"github.com/harepost/harepost/engine"
 )
 
 const (
@@ -25,7 +26,7 @@ type API struct {
 func (a *API) Dialect() *web.Dialect {
 	routes := a.routes()
 	for i := range routes {
-		routes[i].Access = apiKey
+		routes[i].Access, routes[i].Handle = apiKey, withQueryOptions(routes[i].Handle)
 		if routes[i].Flags&(message|takesJSON) == 0 {
 			routes[i].Handle = withoutBody(routes[i].Handle)
 		}
@@ -80,8 +81,13 @@ func (a *API) routes() []web.Route {
 		{Method: "GET", Path: "/v2/dlq/{id}", Scope: web.Read, Handle: getDeadLetter, Flags: web.LargeResponse},
 		{Method: "DELETE", Path: "/v2/dlq/{id}", Scope: web.Full, Handle: deleteDeadLetter},
 		{Method: "DELETE", Path: "/v2/dlq", Scope: web.Full, Handle: deleteDeadLetters, Flags: takesJSON},
-		{Method: "POST", Path: "/v2/dlq/retry/{id}", Scope: web.Support, Handle: retryDeadLetter},
-		{Method: "POST", Path: "/v2/dlq/retry", Scope: web.Support, Handle: retryDeadLetters, Flags: takesJSON},
+		{Method: "DELETE", Path: "/v2/dlq/multi", Scope: web.Full, Handle: onlyByIDs(deleteDeadLetters), Flags: takesJSON},
+		{Method: "DELETE", Path: "/v2/dlq/bulk", Scope: web.Full, Handle: runAction(engine.JobPurge, "delete"), Flags: takesJSON},
+		{Method: "POST", Path: "/v2/dlq/retry/{id}", Scope: web.Support, Handle: a.retryDeadLetter},
+		{Method: "POST", Path: "/v2/dlq/retry", Scope: web.Support, Handle: withoutOverrides(retryDeadLetters(fasthttp.StatusCreated)), Flags: takesJSON},
+		{Method: "POST", Path: "/v2/dlq/retry/multi", Scope: web.Support, Handle: withoutOverrides(onlyByIDs(retryDeadLetters(fasthttp.StatusOK))), Flags: takesJSON},
+		{Method: "POST", Path: "/v2/dlq/retry/bulk", Scope: web.Support, Handle: withoutOverrides(runAction(engine.JobReplay, "retry")), Flags: takesJSON},
+		{Method: "GET", Path: "/v2/bulkActions/{id}", Scope: web.Read, Handle: getAction},
 		{Method: "GET", Path: "/v2/flowControl", Scope: web.Read, Handle: listFlows, Flags: web.LargeResponse},
 		{Method: "GET", Path: "/v2/flowControl/{key}", Scope: web.Read, Handle: getFlow},
 		{Method: "POST", Path: "/v2/flowControl/{key}/pause", Scope: web.Full, Handle: pauseFlow},

@@ -3,6 +3,7 @@ package qstash
 import (
 	"cmp"
 	"errors"
+	"strings"
 
 	"github.com/valyala/fasthttp"
 
@@ -119,10 +120,18 @@ type retriedJSON struct {
 }
 
 // retryDeadLetter handles POST /v2/dlq/retry/{id}.
-func retryDeadLetter(c *web.Call) error {
+func (a *API) retryDeadLetter(c *web.Call) error {
+	change, err := a.readOverrides(c)
+	if err != nil {
+		return err
+	}
 	d, err := findDeadLetter(c, engine.ReadOptions{})
-	if err == nil {
+	switch {
+	case err != nil:
+	case change.NextAttemptAt.IsZero() && !change.ChangesSend():
 		_, err = c.Engine.Replay(c.Context, c.Account, d.ID)
+	default:
+		_, err = c.Engine.Jobs().Change(c.Context, c.Account, d.ID, change)
 	}
 	if errors.Is(err, engine.ErrPending) { // another request was first
 		return errNoDeadLetter
@@ -130,6 +139,62 @@ func retryDeadLetter(c *web.Call) error {
 		return err
 	}
 	return jsonenc.Respond(c.HTTP, fasthttp.StatusCreated, retriedJSON{messageID(d.ID)})
+}
+
+// overrides are the headers that a retry applies. A retried message is the stored one, and the
+// engine cannot change its other options.
+var overrides = []string{"Upstash-Delay", "Upstash-Not-Before", "Upstash-Retries", "Upstash-Timeout"}
+
+// readOverrides reads the change that the headers of a retry ask for.
+func (a *API) readOverrides(c *web.Call) (*engine.Change, error) {
+	if err := refuseOptions(c, "a retry can change only "+strings.Join(overrides, ", ")+"; remove it, or publish a new message", overrides...); err != nil {
+		return nil, err
+	}
+	d := a.newDraft(c, nil)
+	defer d.Release()
+	header := &c.HTTP.Request.Header
+	for _, name := range overrides {
+		if err := d.readHeader([]byte(name), header.Peek(name)); err != nil {
+			return nil, err
+		}
+	}
+	change := &engine.Change{Replay: true, NextAttemptAt: d.startTime(), Policy: d.Send.Policy}
+	if len(header.Peek("Upstash-Retries")) > 0 {
+		change.PolicyFields = append(change.PolicyFields, "max_attempts")
+	}
+	if len(header.Peek("Upstash-Timeout")) > 0 {
+		change.PolicyFields = append(change.PolicyFields, "timeout_ms")
+	}
+	if change.ChangesSend() {
+		return change, c.Caller.RequireBecause(web.Full, "it has Upstash-Retries or Upstash-Timeout")
+	}
+	return change, nil
+}
+
+// withoutOverrides wraps the handler of a retry of many dead letters, which cannot change them.
+func withoutOverrides(handle web.Handler) web.Handler {
+	return func(c *web.Call) error {
+		if err := refuseOptions(c, "a retry of many messages changes none; remove it, or retry each at POST /v2/dlq/retry/{dlqId}"); err != nil {
+			return err
+		}
+		return handle(c)
+	}
+}
+
+// onlyByIDs wraps a bulk handler for a route that needs dlqIds. A body replaces those of the query.
+func onlyByIDs(handle web.Handler) web.Handler {
+	return func(c *web.Call) error {
+		if len(c.HTTP.PostBody()) > 0 {
+			c.HTTP.QueryArgs().Del("dlqIds")
+		}
+		f, err := readBulkFilter(c)
+		if err != nil {
+			return err
+		} else if len(f.values["dlqIds"]) == 0 {
+			return problem.Refused("dlqIds", "it is missing or empty; give at least one dlqId in the body or the query")
+		}
+		return handle(c)
+	}
 }
 
 // maxDeadLetters bounds the dead letters that one request deletes or retries.
@@ -156,13 +221,15 @@ func deleteDeadLetters(c *web.Call) error {
 	}{len(deleted)}, showCursor(next))
 }
 
-// retryDeadLetters handles POST /v2/dlq/retry.
-func retryDeadLetters(c *web.Call) error {
-	retried, next, err := controlDeadLetters(c, engine.JobReplay)
-	if err != nil {
-		return err
+// retryDeadLetters returns the handler of POST /v2/dlq/retry or /multi, which differ in their status.
+func retryDeadLetters(status int) web.Handler {
+	return func(c *web.Call) error {
+		retried, next, err := controlDeadLetters(c, engine.JobReplay)
+		if err != nil {
+			return err
+		}
+		return jsonenc.Respond(c.HTTP, status, struct {
+			Responses []retriedJSON `json:"responses"`
+		}{jsonenc.Each(retried, func(id *engine.DeliveryID) retriedJSON { return retriedJSON{messageID(*id)} })}, showCursor(next))
 	}
-	return jsonenc.Respond(c.HTTP, fasthttp.StatusCreated, struct {
-		Responses []retriedJSON `json:"responses"`
-	}{jsonenc.Each(retried, func(id *engine.DeliveryID) retriedJSON { return retriedJSON{messageID(*id)} })}, showCursor(next))
 }

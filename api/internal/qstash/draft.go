@@ -75,13 +75,19 @@ func (d *draft) finish(destination string, body []byte) error {
 	if s.QStash.FlowValue != "" && s.Flow.Key == "" {
 		return problem.Refused("Upstash-Flow-Control-Value", "it needs Upstash-Flow-Control-Key")
 	}
-	if s.NotBefore = d.notBefore; s.NotBefore.IsZero() && d.delay > 0 {
-		s.NotBefore = d.api.Engine.Now().Add(d.delay)
-	}
+	s.NotBefore = d.startTime()
 	if err := d.finishCallbacks(); err != nil {
 		return err
 	}
 	return d.setDestination(destination)
+}
+
+// startTime returns the time of the first attempt, or zero for now. Upstash-Not-Before takes precedence.
+func (d *draft) startTime() time.Time {
+	if d.notBefore.IsZero() && d.delay > 0 {
+		return d.api.Engine.Now().Add(d.delay)
+	}
+	return d.notBefore
 }
 
 var contentType = []byte("Content-Type")

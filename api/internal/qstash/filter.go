@@ -209,6 +209,12 @@ func (f *filter) set(name, value string) (err error) {
 		}
 	case slices.Contains(singleFields, name):
 		return problem.Refused(name, "it is there twice")
+	case name == "dlqIds":
+		for id := range strings.SplitSeq(value, ",") {
+			if err := f.add(name, id); err != nil {
+				return err
+			}
+		}
 	default:
 		return f.add(name, value)
 	}

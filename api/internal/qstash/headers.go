@@ -18,7 +18,7 @@ import (
 // readHeader reads one header of a message, whose name is in canonical case. name and value
 // must stay valid until Release.
 func (d *draft) readHeader(name, value []byte) (err error) {
-	option, ours := bytes.CutPrefix(name, []byte("Upstash-"))
+	option, ours := bytes.CutPrefix(name, []byte(optionPrefix))
 	if !ours {
 		if string(name) == "Content-Type" {
 			d.contentType = value

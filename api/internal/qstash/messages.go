@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"net/textproto"
-	"strconv"
 	"time"
 	"unicode/utf8"
 
@@ -79,34 +78,10 @@ func cancelMessages(c *web.Call) error {
 	return s.cancel()
 }
 
-// maxCanceled bounds the messages that one request cancels.
-const maxCanceled = 100_000
-
-// cancel cancels the scan's messages, or count of them, and responds.
-//
-// The response has no cursor, and callers take a low number for the end. So a request that reaches
-// a bound first redirects to its own continuation. That cursor's number counts the canceled messages.
+// cancel cancels all of the scan's messages, and responds. It ignores count as QStash does, because
+// the library sends count=100 with every filter.
 func (s *scan) cancel() error {
-	c, total, limit := s.call, s.cursor.n, maxCanceled
-	if s.count > 0 {
-		limit = min(limit, s.count-total)
-	}
-	changed, next, err := s.control(engine.JobCancel, limit)
-	if err != nil {
-		return err
-	}
-	if total += len(changed); next.IsZero() || s.count > 0 && total >= s.count {
-		return jsonenc.Respond(c.HTTP, fasthttp.StatusOK, cancelledJSON{total})
-	}
-	var query fasthttp.Args
-	c.HTTP.QueryArgs().CopyTo(&query)
-	cursor := position{next, total}.String()
-	query.Set("cursor", cursor)
-	c.HTTP.Response.Header.Set(fasthttp.HeaderLocation, "?"+query.String())
-	return jsonenc.Respond(c.HTTP, fasthttp.StatusTemporaryRedirect, errorJSON{
-		Error: strconv.Itoa(total) + " messages are canceled, and older ones are left to examine: " +
-			"repeat the request with cursor=" + cursor + ", or run `harepost deliveries cancel`",
-	})
+	return s.controlAll(engine.JobCancel, func(total int) any { return cancelledJSON{total} })
 }
 
 // envelopeJSON has the fields that a message and its log entries share.

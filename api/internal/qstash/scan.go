@@ -8,6 +8,9 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/valyala/fasthttp"
+
+	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/engine/job"
@@ -120,6 +123,33 @@ func (s *scan) readPage(after engine.DeliveryID, limit int) (page engine.Page, _
 func (s *scan) control(kind engine.JobKind, limit int) (changed []engine.DeliveryID, next engine.DeliveryID, err error) {
 	return s.controlMatching(s.call.Context, s.call.Account, job.Request{
 		Kind: kind, Filter: s.within, IDs: s.ids, Match: s.matches, After: s.cursor.id, Limit: limit,
+	})
+}
+
+// maxControlled bounds the messages that one request of controlAll changes.
+const maxControlled = 100_000
+
+// controlAll is control for all of the scan's messages. It responds with the result of show.
+//
+// The response has no cursor, and callers take a low number for the end. So a request that reaches
+// a bound first redirects to its own continuation. That cursor's number counts the changed messages.
+func (s *scan) controlAll(kind engine.JobKind, show func(total int) any) error {
+	changed, next, err := s.control(kind, maxControlled)
+	if err != nil {
+		return err
+	}
+	c, total := s.call, s.cursor.n+len(changed)
+	if next.IsZero() {
+		return jsonenc.Respond(c.HTTP, fasthttp.StatusOK, show(total))
+	}
+	var query fasthttp.Args
+	c.HTTP.QueryArgs().CopyTo(&query)
+	cursor := position{next, total}.String()
+	query.Set("cursor", cursor)
+	c.HTTP.Response.Header.Set(fasthttp.HeaderLocation, "?"+query.String())
+	return jsonenc.Respond(c.HTTP, fasthttp.StatusTemporaryRedirect, errorJSON{
+		Error: strconv.Itoa(total) + " messages are done, and others are left to examine: " +
+			"repeat the request with cursor=" + cursor + ", or use a bulk operation of the command line",
 	})
 }
 

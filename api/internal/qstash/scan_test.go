@@ -58,5 +58,5 @@ func TestCancelIsBoundedAndReportsNoFalseEnd(t *testing.T) {
 	}
 	f("", `{"cancelled":5}`, 4, 0, 0, 0, 0)
 	f("?count=100", `{"cancelled":5}`, 4, 0, 0, 0, 0)
-	f("?count=3", `{"cancelled":3}`, 3, 0, 0, 1, 1)
+	f("?count=3", `{"cancelled":5}`, 4, 0, 0, 0, 0)
 }
