@@ -51,7 +51,7 @@ func TestSigningMessageWithNewSecretDoesNotAllocate(t *testing.T) {
 	}
 	buf, body := make([]byte, 0, 1024), []byte(messageBody)
 	if n := testing.AllocsPerRun(runs, func() {
-		buf = appendMessageSignatures(buf[:0], secrets[:1], messageID, body, time.Unix(1700000000, 0))
+		buf = appendMessageSignatures(buf[:0], secrets[:1], "", messageID, body, time.Unix(1700000000, 0))
 		secrets = secrets[1:]
 	}); n != 0 {
 		t.Errorf("%v allocations, want 0", n)

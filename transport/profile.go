@@ -39,7 +39,7 @@ var (
 	}
 	messageProfile = profile{
 		sign: func(b []byte, req *Request, _ *signers, now time.Time) []byte {
-			return appendMessageSignatures(b, req.Secrets, req.MessageID, bodyOf(req), now)
+			return appendMessageSignatures(b, req.Secrets, req.EndpointID, req.MessageID, bodyOf(req), now)
 		},
 		withholds: func(_ *Request, name string) bool {
 			return hasPrefixFold(name, "Svix-") || weburl.IsSignatureHeader(name)

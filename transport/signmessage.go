@@ -10,6 +10,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/harepost/harepost/internal/v2a"
 )
 
 // appendMessageSignatures appends the signature headers of a message to an endpoint:
@@ -17,8 +19,8 @@ import (
 //	svix-id, svix-timestamp, svix-signature
 //	webhook-id, webhook-timestamp, webhook-signature
 //
-// Both families have the same values, so each secret signs "<id>.<timestamp>.<body>" only once.
-func appendMessageSignatures(b []byte, secrets []string, id string, body []byte, now time.Time) []byte {
+// Both families have the same values, so each signature is computed only once.
+func appendMessageSignatures(b []byte, secrets []string, endpointID, id string, body []byte, now time.Time) []byte {
 	if !validID(id) {
 		return b
 	}
@@ -30,7 +32,7 @@ func appendMessageSignatures(b []byte, secrets []string, id string, body []byte,
 	var entriesBuf [256]byte
 	entries := entriesBuf[:0]
 	for _, secret := range secrets {
-		entries = appendMessageSignature(entries, secret, prefix, body)
+		entries = appendMessageSignature(entries, secret, endpointID, prefix, body)
 	}
 	if len(entries) == 0 {
 		return b
@@ -46,8 +48,9 @@ func appendMessageSignatures(b []byte, secrets []string, id string, body []byte,
 }
 
 // appendMessageSignature appends a space and the signature of prefix and body. It appends nothing
-// if the secret is malformed.
-func appendMessageSignature(b []byte, secret string, prefix, body []byte) []byte {
+// if the secret is malformed, or is an inbox's public key. An Ed25519 key signs twice: receivers that
+// were written for Svix's server verify v1a, and the libraries of Standard Webhooks only v2a.
+func appendMessageSignature(b []byte, secret, endpointID string, prefix, body []byte) []byte {
 	if text, ok := strings.CutPrefix(secret, "whsk_"); ok {
 		key, err := base64.StdEncoding.DecodeString(text)
 		if err != nil || len(key) != ed25519.PrivateKeySize {
@@ -56,8 +59,9 @@ func appendMessageSignature(b []byte, secret string, prefix, body []byte) []byte
 		signed := signedTexts.Get().(*[]byte)
 		defer signedTexts.Put(signed)
 		*signed = append(append((*signed)[:0], prefix...), body...)
-		signature := ed25519.Sign(key, *signed)
-		return base64.StdEncoding.AppendEncode(append(b, " v1a,"...), signature)
+		b = base64.StdEncoding.AppendEncode(append(b, " v1a,"...), ed25519.Sign(key, *signed))
+		digest := v2a.Digest(endpointID, (*signed)[:len(prefix)], body) // prefix itself must stay on the stack
+		return base64.StdEncoding.AppendEncode(append(b, " "+v2a.Version...), ed25519.Sign(key, digest))
 	}
 	var keyBuf [96]byte
 	key, err := base64.StdEncoding.AppendDecode(keyBuf[:0], []byte(strings.TrimPrefix(secret, "whsec_")))

@@ -22,7 +22,7 @@ const (
 func messageHead(unix int64, headers []Header, secrets ...string) string {
 	req := &Request{
 		Method: "POST", Headers: headers, Credentials: true, Body: []byte(messageBody),
-		DeliveryID: "hr_test", MessageID: messageID, Secrets: secrets,
+		DeliveryID: "hr_test", MessageID: messageID, EndpointID: "ep_1", Secrets: secrets,
 	}
 	return string(appendHead(nil, req, destination{host: "erp.example", port: 80}, "Harepost", nil, time.Unix(unix, 0)))
 }
@@ -50,8 +50,9 @@ func TestMessageIsSignedByEachValidSecret(t *testing.T) {
 	encode := base64.StdEncoding.EncodeToString
 	signed := []byte(messageID + ".7." + messageBody)
 	private := ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize))
-	secrets := []string{"whsk_AAAA", "whsk_" + encode(private), "whsec_?", "whsec_"}
-	want := "v1a," + encode(ed25519.Sign(private, signed))
+	secrets := []string{"whsk_AAAA", "whsk_" + encode(private), "whsec_?", "whsec_", "ep_2.whpk_" + encode(private[32:])}
+	digest := sha256.Sum256(append([]byte("ep_1."), signed...))
+	want := "v1a," + encode(ed25519.Sign(private, signed)) + " v2a," + encode(ed25519.Sign(private, digest[:]))
 	for _, size := range []int{1, 24, 63, 64, 65, 75, 200} {
 		key := bytes.Repeat([]byte{byte(size)}, size)
 		reference := hmac.New(sha256.New, key)

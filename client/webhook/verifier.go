@@ -9,12 +9,15 @@ import (
 	"strings"
 	"sync/atomic"
 	"time"
+
+	"github.com/harepost/harepost/internal/v2a"
 )
 
 // Options configure a Verifier.
 type Options struct {
 	// Secrets lists one to eight accepted signing secrets: normally one, or two during a rotation.
-	// They must not contain white space, so trim secrets read from a file.
+	// They must not contain white space, so trim secrets read from a file. For an endpoint with an
+	// Ed25519 key, give its id, a dot and its public key: "ep_....whpk_...".
 	Secrets []string
 
 	// Tolerance is the maximum difference between a signature's timestamp and the clock. Default 5
@@ -77,6 +80,12 @@ func (v *Verifier) SetSecrets(secrets ...string) error {
 	for i, secret := range secrets {
 		if err := checkSpace(secret); err != nil {
 			return fmt.Errorf("webhook: secret %d: %w", i+1, err)
+		}
+		if v2a.IsKey(secret) {
+			if _, err := v2a.ParseKey(secret); err != nil {
+				return fmt.Errorf("webhook: secret %d: %w: it %w", i+1, ErrBadSecret, err)
+			}
+			continue
 		}
 		encoded, ok := strings.CutPrefix(secret, "whsec_")
 		key, err := base64.StdEncoding.DecodeString(encoded)

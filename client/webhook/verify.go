@@ -12,6 +12,8 @@ import (
 	"strings"
 	"time"
 	"unicode"
+
+	"github.com/harepost/harepost/internal/v2a"
 )
 
 // DefaultTolerance is how far the time of a signature may be from the
@@ -101,9 +103,11 @@ func verifyHarepost(h http.Header, body []byte, secrets []string, tolerance time
 		if err := checkSpace(secret); err != nil {
 			return err
 		}
-		keys = append(keys, []byte(secret))
+		if !v2a.IsKey(secret) { // anyone can make an HMAC with a public text
+			keys = append(keys, []byte(secret))
+		}
 	}
-	return check(signed.timestamp+".", body, signed.timestamp, keys, signed.macs, tolerance, now)
+	return check(matchesHMAC(signed.timestamp+".", body, keys, signed.macs), len(signed.macs), signed.timestamp, tolerance, now)
 }
 
 // A harepostSignature is a parsed X-Harepost-Signature header.
@@ -137,7 +141,8 @@ func parseHarepost(value string) (harepostSignature, error) {
 //	v1,<base64>[ v1,<base64>...]
 //
 // v1 is HMAC-SHA256 over id, timestamp and body, joined by dots. Its key is the base64-decoded part
-// of the secret after "whsec_". Signatures of other versions are ignored.
+// of the secret after "whsec_". The secret "<endpoint id>.whpk_<base64>" verifies the Ed25519
+// signatures of the version v2a instead. Signatures of other versions are ignored.
 func VerifyStandard(h http.Header, body []byte, secrets []string, tolerance time.Duration, now time.Time) error {
 	if err := verifyStandard(h, body, secrets, tolerance, now); err != nil {
 		return fmt.Errorf("webhook: %s: %w", strings.ToLower(headerStandardSignature), err)
@@ -169,10 +174,20 @@ func verifyStandard(h http.Header, body []byte, secrets []string, tolerance time
 	if len(secrets) == 0 {
 		return fmt.Errorf("%w: none given", ErrBadSecret)
 	}
+	prefix := id + "." + timestamp + "."
 	var keys [][]byte
+	match := false
 	for _, secret := range secrets {
 		if err := checkSpace(secret); err != nil {
 			return err
+		}
+		if v2a.IsKey(secret) {
+			public, err := v2a.ParseKey(secret)
+			if err != nil {
+				return fmt.Errorf("%w: it %w", ErrBadSecret, err)
+			}
+			match = match || public.Verify(prefix, body, v2a.Signatures(value))
+			continue
 		}
 		key, err := base64.StdEncoding.DecodeString(strings.TrimPrefix(secret, "whsec_"))
 		if err != nil || len(key) == 0 {
@@ -180,7 +195,7 @@ func verifyStandard(h http.Header, body []byte, secrets []string, tolerance time
 		}
 		keys = append(keys, key)
 	}
-	return check(id+"."+timestamp+".", body, timestamp, keys, given, tolerance, now)
+	return check(match || matchesHMAC(prefix, body, keys, given), len(given), timestamp, tolerance, now)
 }
 
 // checkSpace rejects a secret with white space, such as a newline from a file. Base64 decoding
@@ -205,27 +220,30 @@ func onlyValue(h http.Header, name string) (string, error) {
 	return values[0], nil
 }
 
-// check verifies the signatures of prefix and body against each key. It checks the timestamp last,
-// so that only authentic requests are reported as too old.
-func check(prefix string, body []byte, timestamp string, keys, given [][]byte, tolerance time.Duration, now time.Time) error {
-	signedAt, err := parseTime(timestamp)
-	if err != nil {
-		return err
-	}
-	if len(given) > maxSignatures {
-		return fmt.Errorf("%w: %d signatures are too many", ErrMalformedSignature, len(given))
-	}
-	match := false
+// matchesHMAC reports whether one of the keys has made one of the signatures of prefix and body.
+func matchesHMAC(prefix string, body []byte, keys, given [][]byte) (match bool) {
 	for _, key := range keys {
 		mac := hmac.New(sha256.New, key)
 		mac.Write([]byte(prefix))
 		mac.Write(body)
 		want := mac.Sum(nil)
-		for _, got := range given {
+		for _, got := range given[:min(len(given), maxSignatures)] {
 			match = hmac.Equal(got, want) || match
 		}
 	}
-	if !match {
+	return match
+}
+
+// check returns the verdict on a request with a number of signatures. It checks the timestamp last,
+// so that only authentic requests are reported as too old.
+func check(match bool, signatures int, timestamp string, tolerance time.Duration, now time.Time) error {
+	signedAt, err := parseTime(timestamp)
+	switch {
+	case err != nil:
+		return err
+	case signatures > maxSignatures:
+		return fmt.Errorf("%w: %d signatures are too many", ErrMalformedSignature, signatures)
+	case !match:
 		return ErrWrongSignature
 	}
 	return checkTime(signedAt, tolerance, now)

@@ -328,3 +328,16 @@ func TestSecretWithWhiteSpaceIsRefused(t *testing.T) {
 		}
 	}
 }
+
+func TestPublicKeyVerifiesNoHMACAndNeedsItsEndpoint(t *testing.T) {
+	const public = "whpk_uWKK13PfwqyOgrqT0OrWKcS2uVD7e89+oUKnkoPjx7w="
+	mac := hmac.New(sha256.New, []byte("ep_1."+public))
+	mac.Write([]byte("7.{}"))
+	h := http.Header{"X-Harepost-Signature": {"t=7,v1=" + hex.EncodeToString(mac.Sum(nil))}}
+	if err := webhook.Verify(h, []byte("{}"), []string{"ep_1." + public}, 0, time.Unix(7, 0)); !errors.Is(err, webhook.ErrWrongSignature) {
+		t.Errorf("an HMAC with the public key: %v", err)
+	}
+	if _, err := webhook.New(webhook.Options{Secrets: []string{public}}); !errors.Is(err, webhook.ErrBadSecret) || !strings.Contains(err.Error(), "endpoint's id") {
+		t.Errorf("a public key alone: %v", err)
+	}
+}

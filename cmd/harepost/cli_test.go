@@ -81,6 +81,7 @@ func TestUsageErrorsAreExplainedWithStatusTwo(t *testing.T) {
 	f("must be whole seconds", "listen", "--fail", "1", "--retry-after", "1.5s")
 	f("must be whole seconds", "listen", "--fail", "1", "--retry-after=-5")
 	f("does not begin with whsec_", "listen", "--secret", "hp_live_x")
+	f("endpoint's id", "listen", "--secret", "whpk_AAAA")
 	f("--fail-status 200 is a success", "listen", "--fail-first", "1", "--fail-status", "200")
 }
 

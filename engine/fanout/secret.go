@@ -49,8 +49,10 @@ func ParseSecret(text string) (string, error) {
 		if len(key) < minSecretBytes || len(key) > maxSecretBytes {
 			return "", fmt.Errorf("a secret must have %d to %d bytes, not %d", minSecretBytes, maxSecretBytes, len(key))
 		}
+	case len(key) == ed25519.SeedSize: // the form of Standard Webhooks; Svix's includes the public key
+		key = ed25519.NewKeyFromSeed(key)
 	case len(key) != ed25519.PrivateKeySize:
-		return "", fmt.Errorf("an Ed25519 private key must have %d bytes, not %d", ed25519.PrivateKeySize, len(key))
+		return "", fmt.Errorf("an Ed25519 private key must have %d or %d bytes, not %d", ed25519.SeedSize, ed25519.PrivateKeySize, len(key))
 	case !bytes.Equal(ed25519.NewKeyFromSeed(key[:ed25519.SeedSize]), key):
 		return "", errors.New("an Ed25519 private key must end with its own public key")
 	}

@@ -20,7 +20,7 @@ func TestParseSecretChecksKindAndSize(t *testing.T) {
 		"whsec_" + zeros(23):  "",
 		"whsec_" + zeros(76):  "",
 		"whsec_!" + zeros(24): "",
-		"whsk_" + zeros(32):   "",
+		"whsk_" + zeros(31):   "",
 		"whsk_" + zeros(64):   "", // its signatures would never verify
 		PublicSecret(private): "",
 	} {
@@ -75,5 +75,13 @@ func TestParseSecretReadsOtherSpellings(t *testing.T) {
 		if got, err := ParseSecret(text); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %s, %v; want %q", text, got, err, want)
 		}
+	}
+}
+
+// The keys are the example of the Standard Webhooks specification.
+func TestSeedOfAPrivateKeyIsAccepted(t *testing.T) {
+	private, err := ParseSecret("whsk_4uKPjji/dhB8w6GW3YYDnIMYvXcdHrvH6lidTr4Z+EY=")
+	if got, want := PublicSecret(private), "whpk_uWKK13PfwqyOgrqT0OrWKcS2uVD7e89+oUKnkoPjx7w="; got != want {
+		t.Errorf("the public key is %q, want %q: %v", got, want, err)
 	}
 }

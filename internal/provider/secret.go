@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"github.com/harepost/harepost/internal/pasted"
+	"github.com/harepost/harepost/internal/v2a"
 )
 
 // MaxSecretBytes bounds a secret.
@@ -90,8 +91,14 @@ func parseTwilioToken(text string) (string, error) {
 }
 
 // parseStandardSecret returns "whsec_" and padded base64. Nearly every password is valid as URL-safe
-// base64 without padding, so those forms need the prefix.
+// base64 without padding, so those forms need the prefix. A public key stays as it is.
 func parseStandardSecret(text string) (string, error) {
+	if v2a.IsKey(text) {
+		if _, err := v2a.ParseKey(text); err != nil {
+			return "", err
+		}
+		return text, nil
+	}
 	encoded, hasPrefix := strings.CutPrefix(strings.TrimPrefix(text, "v1,"), standardPrefix)
 	key, err := base64.StdEncoding.DecodeString(encoded)
 	if err != nil && hasPrefix && !strings.HasPrefix(encoded, standardPrefix) {

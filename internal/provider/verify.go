@@ -16,6 +16,7 @@ import (
 
 	"github.com/harepost/harepost/internal/phrase"
 	"github.com/harepost/harepost/internal/sigformat"
+	"github.com/harepost/harepost/internal/v2a"
 )
 
 // These bound the work for a stranger at a provider that signs the URL.
@@ -39,6 +40,9 @@ func (r *request) verify(in *Incoming, secrets []string) (string, *Refusal) {
 	}
 	f := r.format()
 	timestamp, signatures := sigformat.Parse(&f, value)
+	if r.IsStandard() {
+		signatures = append(signatures, v2a.Signatures(value)...)
+	}
 	isTimeSigned := sigformat.TimeVariable(r.SignedText) != ""
 	if isTimeSigned && r.TimestampHeader != "" {
 		if timestamp = r.header(r.TimestampHeader); timestamp == "" {
@@ -148,6 +152,9 @@ func (r *request) holds(signatures [][]byte, body []byte, secret string) bool {
 		return err == nil && len(key) == ed25519.PublicKeySize && ed25519.Verify(key, append([]byte(r.timestamp), body...), signatures[0])
 	}
 	if r.IsStandard() {
+		if public, err := v2a.ParseKey(secret); err == nil {
+			return public.Verify(r.header("Webhook-Id")+"."+r.timestamp+".", body, signatures)
+		}
 		key, err := base64.StdEncoding.DecodeString(strings.TrimPrefix(secret, standardPrefix))
 		if secret = string(key); err != nil || secret == "" {
 			return false

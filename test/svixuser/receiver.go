@@ -123,14 +123,16 @@ func (r *Receiver) Got(messages ...Resource) {
 
 func (a Arrival) ID() string { return a.Header.Get("svix-id") }
 
-// SignedBy requires one signature for each key and no others. A key begins with whsec_ or whpk_.
+// SignedBy requires the signatures of each key and no others: v1 for whsec_, and v1a and v2a for whpk_.
+// It only counts those of v2a, which need the endpoint's id.
 func (a Arrival) SignedBy(keys ...string) Arrival {
 	a.t.Helper()
 	for _, name := range []string{"id", "timestamp", "signature"} {
 		must.Equal(a.t, "webhook-"+name, a.Header.Values("webhook-"+name), a.Header.Values("svix-"+name))
 	}
 	signatures := strings.Split(a.Header.Get("svix-signature"), " ")
-	must.Equal(a.t, "signatures", len(signatures), len(keys))
+	publicKeys := strings.Count(strings.Join(keys, " "), "whpk_")
+	must.Equal(a.t, "signatures", len(signatures), len(keys)+publicKeys)
 	for _, key := range keys {
 		public, asymmetric := strings.CutPrefix(key, "whpk_")
 		if !asymmetric {

@@ -18,12 +18,13 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/internal/pasted"
+	"github.com/harepost/harepost/internal/v2a"
 )
 
 // Cmd implements "harepost listen".
 type Cmd struct {
 	Addr       string        `name:"addr" default:"127.0.0.1:9000" help:"Address to listen on. Port 0 picks a free port."`
-	Secret     []string      `name:"secret" sep:"," placeholder:"whsec_..." help:"Signing secret to verify signatures with. Repeat it during a rotation. Without it, signatures are not checked."`
+	Secret     []string      `name:"secret" sep:"," placeholder:"whsec_..." help:"Signing secret to verify signatures with, or ENDPOINT_ID.whpk_... for an Ed25519 key. Repeat it during a rotation. Without it, signatures are not checked."`
 	Tolerance  time.Duration `name:"tolerance" default:"5m" help:"Maximum age of a signature."`
 	Status     int           `name:"status" default:"200" help:"HTTP status to respond with, 200 to 599."`
 	FailFirst  int           `name:"fail-first" default:"0" help:"Fail the first N attempts of each delivery."`
@@ -80,7 +81,11 @@ func (c *Cmd) Validate() error {
 		if canonical, err := fanout.ParseSecret(s); err == nil { // the server signs with this spelling
 			c.Secret[i] = canonical
 		}
-		if !strings.HasPrefix(c.Secret[i], "whsec_") {
+		if v2a.IsKey(c.Secret[i]) {
+			if _, err := v2a.ParseKey(c.Secret[i]); err != nil {
+				return fmt.Errorf("--secret %w", err)
+			}
+		} else if !strings.HasPrefix(c.Secret[i], "whsec_") {
 			return errors.New("--secret does not begin with whsec_: is it an API key?")
 		}
 	}

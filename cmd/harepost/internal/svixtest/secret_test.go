@@ -5,6 +5,9 @@ import (
 	"testing"
 	"time"
 
+	standardwebhooks "github.com/standard-webhooks/standard-webhooks/libraries/go"
+
+	"github.com/harepost/harepost/client/webhook"
 	"github.com/harepost/harepost/test/must"
 	"github.com/harepost/harepost/test/svixuser"
 )
@@ -78,6 +81,22 @@ func TestCase37Ed25519DefaultShowsPublicKey(t *testing.T) {
 	r.AwaitMessage(app.Send("a")).SignedBy(old, ep.Secret())
 }
 
+func TestEd25519SignatureHoldsOnlyForItsEndpoint(t *testing.T) {
+	_, org := serve(t, "--svix-signature", "ed25519")
+	app, ep, r := svixuser.Subscribe(org, 200)
+	got := r.AwaitMessage(app.Send("a"))
+	for id, want := range map[string]bool{ep.ID: true, "ep_other": false} {
+		reference, err := standardwebhooks.NewWebhookAsymmetric(id, []string{ep.Secret()})
+		must.NoError(t, err)
+		must.Equal(t, "the reference library accepts it for "+id, reference.Verify([]byte(got.Body), got.Header) == nil, want)
+
+		own, err := webhook.New(webhook.Options{Secrets: []string{id + "." + ep.Secret()}})
+		must.NoError(t, err)
+		_, err = own.Verify(got.Header, []byte(got.Body))
+		must.Equal(t, "the Go client accepts it for "+id, err == nil, want)
+	}
+}
+
 // ownSecrets creates endpoints with secrets of both kinds. The returned function checks that they
 // are shown and used.
 func ownSecrets(org svixuser.Resource) (check func()) {
@@ -125,7 +144,7 @@ func TestCase40MalformedSecretsAreRefused(t *testing.T) {
 	_, public := svixuser.NewKeyPair(t)
 	for _, bad := range []string{
 		"whsec_", "whsec_" + svixuser.RandomBase64(23), "whsec_" + svixuser.RandomBase64(76), "whsec_" + strings.Repeat("!", 32),
-		"whsk_" + svixuser.RandomBase64(32), "other_" + svixuser.RandomBase64(32), public,
+		"whsk_" + svixuser.RandomBase64(48), "other_" + svixuser.RandomBase64(32), public,
 	} {
 		app.Post("/endpoint", `{"url":%q,"secret":%q}`, svixuser.UnusedURL, bad).Invalid("body", "secret")
 		ep.Post("/secret/rotate", `{"key":%q}`, bad).Invalid("body", "key")

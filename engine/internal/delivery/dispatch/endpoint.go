@@ -58,6 +58,9 @@ func (w *attempter) resolveMessage(now time.Time) error {
 		if s.LiveAt(now) {
 			req.Secrets = append(req.Secrets, s.Text)
 		}
+		if strings.HasPrefix(s.Text, "whsk_") { // an HMAC needs no id, and is spared the allocation
+			req.EndpointID = fanout.EndpointPrefix.Format(ep.ID)
+		}
 	}
 	req.Headers = append(req.Headers, transport.Header(reads.ContentTypeOf(part)))
 	req.Headers, req.Credentials, req.Restricted = appendHeaders(req.Headers, ep), true, w.opts.Catalog.IsRestricted(app, ep)

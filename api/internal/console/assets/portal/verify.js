@@ -108,6 +108,6 @@ export function verifyingCode(isHMAC) {
     h("h3", {}, "Verify a request"),
     h("p", { class: "muted" }, `Put the ${isHMAC ? "secret" : "public key"} into the environment variable `,
       h("code", {}, "WEBHOOK_SECRET"), ". Pass the body as it arrived, before any parsing, and respond ",
-      "with 401 if the result is false. A Standard Webhooks library", isHMAC ? "" : " that knows Ed25519", " does the same."),
+      "with 401 if the result is false. A Standard Webhooks library does the same", isHMAC ? "." : ", given the endpoint's id too."),
     codeChoice("Code that verifies a request", { "Node.js": node(isHMAC), Python: python(isHMAC), Go: go(isHMAC) }));
 }
