@@ -373,6 +373,8 @@ func (w *auditWalk) messages() {
 	w.ask("DELETE "+response, "", 204, "")
 	w.ask("DELETE "+app+"/msg/"+id+"/content", "", 204, "message.expunged payload")
 	w.ask("DELETE "+app+"/msg/"+id+"/content", "", 204, "")
+	other := w.do("POST", app+"/msg", w.key, `{"eventType":"unsubscribed","payload":{}}`).want(202)["id"].(string)
+	w.ask("POST "+app+"/msg/bulk-expunge", `{"ids":["`+id+`","`+other+`"]}`, 200, "message.expunged payload")
 
 	// At one message a second, the first task keeps all of them from ending.
 	w.ask("PATCH "+endpoint, `{"disabled":true}`, 200, "endpoint.updated disabled")

@@ -52,7 +52,7 @@ func (row matrixRow) hasSessions() bool {
 // rank orders requests so that none deletes an object that a later one needs.
 func (r matrixRequest) rank() int {
 	switch {
-	case r.method != "DELETE" && !strings.HasSuffix(r.target, "/expunge-all-contents"):
+	case r.method != "DELETE" && !strings.Contains(r.target, "expunge"):
 		return 0
 	case r.target == "/v1/accounts/{account}":
 		return 200

@@ -4,6 +4,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
+
+	"github.com/harepost/harepost/test/must"
 )
 
 func TestApplicationValidation(t *testing.T) {
@@ -99,4 +102,47 @@ func TestSchemasAreCheckedWithoutLoadingReferences(t *testing.T) {
 	if len(r.got) > 0 {
 		t.Error("the server requested a schema's URL")
 	}
+}
+
+func TestListOfApplicationsExcludesByTheirEndpoints(t *testing.T) {
+	t.Parallel()
+	s := startServer(t, Options{}, nil)
+	key := s.trustedKey()
+	const on, off, play = `{"url":"https://your-app.com/"}`, `{"url":"https://your-app.com/","disabled":true}`, `{"url":"https://play.svix.com/in/a/"}`
+	for name, endpoints := range map[string][]string{"none": nil, "off": {off}, "play": {play}, "mixed": {off, play, on}} {
+		s.do("PUT", "/api/v1/app/"+name, key, `{"name":"`+name+`"}`).want(201)
+		for _, endpoint := range endpoints {
+			s.do("POST", "/api/v1/app/"+name+"/endpoint", key, endpoint).want(201)
+		}
+	}
+	f := func(query, want string) {
+		t.Helper()
+		var names []string
+		for page := (map[string]any{"iterator": ""}); page["done"] != true; {
+			page = s.do("GET", "/api/v1/app?limit=1&"+query+"&iterator="+page["iterator"].(string), key, "").want(200)
+			names = append(names, valuesOf(page, "data", "name")...)
+		}
+		slices.Sort(names)
+		must.Equal(t, query, strings.Join(names, " "), want)
+	}
+	f("exclude_apps_with_no_endpoints=false", "mixed none off play")
+	f("exclude_apps_with_no_endpoints=true", "mixed off play")
+	f("exclude_apps_with_disabled_endpoints=true", "mixed none play")
+	f("exclude_apps_with_svix_play_endpoints=true&exclude_apps_with_no_endpoints=true", "mixed off")
+	s.do("GET", "/api/v1/app?exclude_apps_with_no_endpoints=maybe", key, "").wantParts(400, "exclude_apps_with_no_endpoints")
+}
+
+func TestInboxKeepsTenOldURLsForADay(t *testing.T) {
+	t.Parallel()
+	s, key := startDev(t)
+	s.do("POST", "/api/v1/inbox", key, `{"uid":"in","provider":"none"}`).want(201)
+	const rotate = "/ingest/api/v1/source/in/token/rotate"
+	for range 10 {
+		s.do("POST", rotate, key, "{}").want(200)
+	}
+	s.do("POST", rotate, key, "{}").wantParts(400, "10 earlier URLs")
+	end, err := time.Parse(time.RFC3339, s.do("GET", "/api/v1/inbox/in", key, "").want(200)["oldUrlExpiresAt"].(string))
+	must.NoError(t, err)
+	must.Equal(t, "the grace period", time.Until(end).Round(time.Hour), 24*time.Hour)
+	s.do("POST", rotate, key, `{"gracePeriodSeconds":0}`).want(200)
 }

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/harepost/harepost/test/must"
 )
 
 // createMessage creates a message with the given fields and returns its id.
@@ -223,5 +225,29 @@ func TestEveryListAndBulkReplayFilterByTag(t *testing.T) {
 	task := s.do("POST", erpPath+"/bulk-replay", s.key, `{"since":"2020-01-01T00:00:00Z","tag":"p/1#a\\b"}`).want(202)
 	if j := s.awaitJob(s.key, task["data"].(map[string]any)["jobId"].(string)); j["done"] != 1.0 {
 		t.Errorf("the replay is %v", j)
+	}
+}
+
+func TestBulkExpungeErasesOnlyTheNamedMessagesOfItsApplication(t *testing.T) {
+	t.Parallel()
+	s, key := startDev(t)
+	send := func(app, eventID string) string {
+		s.do("PUT", "/api/v1/app/"+app, key, `{"name":"Shop"}`)
+		return s.do("POST", "/api/v1/app/"+app+"/msg", key, `{"eventType":"a","eventId":"`+eventID+`","payload":{"n":1}}`).want(202)["id"].(string)
+	}
+	first, _, _, foreign := send("shop", "first"), send("shop", "second"), send("shop", "kept"), send("other", "foreign")
+	expunge := func(ids ...string) *response {
+		return s.do("POST", shopPath+"/msg/bulk-expunge", key, `{"ids":["`+strings.Join(ids, `","`)+`"]}`)
+	}
+	expunge(slices.Repeat([]string{"kept"}, 251)...).wantParts(422, "ids", "250")
+	expunge("kept", "no id").wantParts(422, "ids")
+	s.do("POST", shopPath+"/msg/bulk-expunge", key, `{}`).wantParts(200, `{"results":{}}`)
+
+	must.Equal(t, "the results", expunge(first, "first", "second", "none", foreign).want(200)["results"], any(map[string]any{
+		first: "expunged", "first": "expunged", "second": "expunged", "none": "not-found", foreign: "not-found",
+	}))
+	expunge("second").wantParts(200, `{"second":"not-found"}`)
+	for path, want := range map[string]string{"shop/msg/first": "expired", "shop/msg/second": "expired", "shop/msg/kept": "n", "other/msg/foreign": "n"} {
+		s.do("GET", "/api/v1/app/"+path+"?with_content=true", key, "").wantParts(200, `"payload":{"`+want+`"`)
 	}
 }

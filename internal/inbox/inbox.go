@@ -71,8 +71,11 @@ func (s *Secret) IsLive(now time.Time) bool { return s.ExpiresAt.IsZero() || now
 // Secrets is a list of secrets, the newest first.
 type Secrets []Secret
 
-// MaxOldSecrets is how many replaced secrets of a list can be live.
-const MaxOldSecrets = 3
+// The limits for the replaced secrets of a list that are live.
+const (
+	MaxOldSecrets = 3  // a stranger's request is verified with each
+	MaxOldURLs    = 10 // as in Svix
+)
 
 // Live returns the texts of the secrets that are valid at a time.
 func (list Secrets) Live(now time.Time) []string {
@@ -99,8 +102,8 @@ func (list Secrets) Find(text []byte) *Secret {
 var revoked = time.Unix(1, 0).UTC()
 
 // Rotated returns a list that begins with text, and whose other secrets expire within grace. ok is
-// false if more than MaxOldSecrets of them would be live.
-func (list Secrets) Rotated(text string, now time.Time, grace time.Duration) (rotated Secrets, ok bool) {
+// false if more than maxOld of them would be live.
+func (list Secrets) Rotated(text string, now time.Time, grace time.Duration, maxOld int) (rotated Secrets, ok bool) {
 	rotated = Secrets{{Text: text}}
 	for _, old := range list {
 		if !old.IsLive(now) || old.Text == text {
@@ -113,7 +116,7 @@ func (list Secrets) Rotated(text string, now time.Time, grace time.Duration) (ro
 		}
 		rotated = append(rotated, old)
 	}
-	return rotated, len(rotated.Live(now)) <= 1+MaxOldSecrets
+	return rotated, len(rotated.Live(now)) <= 1+maxOld
 }
 
 // OldUntil returns when the last replaced secret expires, or zero if none is live.

@@ -14,7 +14,7 @@ var now = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 func rotated(t *testing.T, grace time.Duration, texts ...string) Secrets {
 	list, ok := Secrets{{Text: "a"}}, false
 	for _, text := range texts {
-		list, ok = list.Rotated(text, now, grace)
+		list, ok = list.Rotated(text, now, grace, MaxOldSecrets)
 		must.Equal(t, "the rotation to "+text+" is allowed", ok, true)
 	}
 	return list
@@ -22,7 +22,7 @@ func rotated(t *testing.T, grace time.Duration, texts ...string) Secrets {
 
 func TestReplacedSecretLastsItsGracePeriod(t *testing.T) {
 	old, end := rotated(t, time.Hour, "b"), now.Add(time.Hour)
-	list, _ := old.Rotated("c", now, 2*time.Hour) // which does not prolong a
+	list, _ := old.Rotated("c", now, 2*time.Hour, MaxOldSecrets) // which does not prolong a
 	must.Equal(t, "before the first end", list.Live(end.Add(-1)), []string{"c", "b", "a"})
 	must.Equal(t, "at it", list.Live(end), []string{"c", "b"})
 	must.Equal(t, "the last end", list.OldUntil(now), end.Add(time.Hour))
@@ -33,9 +33,9 @@ func TestReplacedSecretLastsItsGracePeriod(t *testing.T) {
 
 func TestRotationsAreLimitedAndRevocationIsFinal(t *testing.T) {
 	full := rotated(t, time.Hour, "b", "c", "d")
-	_, ok := full.Rotated("e", now, time.Hour)
+	_, ok := full.Rotated("e", now, time.Hour, MaxOldSecrets)
 	must.Equal(t, "a fourth old secret is allowed", ok, false)
-	list, ok := full.Rotated("e", now, 0)
+	list, ok := full.Rotated("e", now, 0, MaxOldSecrets)
 	must.Equal(t, "a revocation is allowed", ok, true)
 	must.Equal(t, "secrets after the clock was set back", list.Live(now.AddDate(-1, 0, 0)), []string{"e"})
 	must.Equal(t, "a revoked secret is recognized", list.Find([]byte("d")) != nil, true)

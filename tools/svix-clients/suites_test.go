@@ -36,8 +36,9 @@ func TestJavaScriptLibraryCallsEveryMethod(t *testing.T) {
 	for library := range javaScriptLibraries {
 		t.Run(library, func(t *testing.T) {
 			withEachToken(t, func(t *testing.T, l login) {
-				// The 40 routes, getOrCreate and importOpenapi. Only 1.x counts those of transformations, and only 2.x has createBatch.
-				count := map[string]string{"svix1": "44", "svix2": "43"}[library]
+				// The 40 routes, getOrCreate and importOpenapi. Only 1.x counts those of transformations, and only 2.x has
+				// createBatch, bulkExpungeContent, getOauthConfig and getMtlsConfig.
+				count := map[string]string{"svix1": "44", "svix2": "46"}[library]
 				wantOutput(t, l.run(t, "javascript", "node", "methods.js", library), "called "+count+" methods\n")
 			})
 		})

@@ -178,6 +178,9 @@ components:
       description: 'The end of the period: now by default, and at the latest'
       schema: {type: string, format: date-time}
       example: '2026-01-31T12:00:00Z'
+    ExcludeNoEndpoints: {name: exclude_apps_with_no_endpoints, in: query, description: Leaves out the applications without endpoints, schema: {type: boolean, default: false}, example: true}
+    ExcludeDisabledEndpoints: {name: exclude_apps_with_disabled_endpoints, in: query, description: 'Leaves out the applications that have endpoints, all of them disabled', schema: {type: boolean, default: false}, example: true}
+    ExcludePlayEndpoints: {name: exclude_apps_with_svix_play_endpoints, in: query, description: 'Leaves out the applications that have endpoints, all of them at play.svix.com', schema: {type: boolean, default: false}, example: true}
     GetIfExists: {name: get_if_exists, in: query, description: 'Returns the application that has the uid, instead of 409', schema: {type: boolean, default: false}, example: true}
     IncludeArchived: {name: include_archived, in: query, description: Whether to list archived event types, schema: {type: boolean, default: false}, example: true}
     ArchiveStatus: {name: archive_status, in: query, description: Which event types to list. It overrides include_archived., schema: {type: string, enum: [active, archived, all]}, example: all}
@@ -386,7 +389,7 @@ components:
     Secret:
       type: [string, 'null']
       pattern: '^(whsec_|whsk_)?[A-Za-z0-9+/]+=*$'
-      description: whsec_ and 24 to 75 bytes in base64 for HMAC, or whsk_ and a private key of 64 bytes for Ed25519. Without a prefix it is for HMAC. The server generates one by default.
+      description: whsec_ and 24 to 75 bytes in base64 for HMAC, or whsk_ and a private key of 32 or 64 bytes for Ed25519. Without a prefix it is for HMAC. The server generates one by default.
       examples: [whsec_MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3]
     Headers:
       type: [object, 'null']
@@ -938,6 +941,19 @@ components:
       examples: [{messages: [{app: shop, eventType: order.paid, eventId: order-3, payload: {order: 3}}]}]
     AcceptedMessage: {x-go: messages.acceptedJSON, description: A message of a batch that is stored, examples: [{id: msg_371bcYp4X4mq1XUsH5MbXDGinue}]}
     RefusedMessage: {x-go: messages.refusedJSON, description: Why a message of a batch was refused, examples: [{status: 404, code: not_found, detail: 'application "shop": not found'}]}
+    BulkExpunge:
+      type: object
+      description: The messages to expunge
+      properties:
+        ids: {type: [array, 'null'], items: {$ref: Name}, maxItems: 250, description: The id or eventId of each}
+      examples: [{ids: [order-7]}]
+    BulkExpungeResults:
+      type: object
+      description: The results of expunging several messages
+      required: [results]
+      properties:
+        results: {type: object, additionalProperties: {type: string, enum: [expunged, not-found]}, maxProperties: 250, description: 'By the given ids. not-found: the application has no such message, or its payload was already gone.'}
+      examples: [{results: {order-7: expunged}}]
     MessageResults:
       type: object
       description: The results of a batch of messages
@@ -1155,7 +1171,7 @@ components:
       type: [object, 'null']
       description: A change of an inbox's URL
       properties:
-        gracePeriodSeconds: {type: [integer, 'null'], minimum: 0, maximum: 604800, default: 172800, description: How long the old URL still works}
+        gracePeriodSeconds: {type: [integer, 'null'], minimum: 0, maximum: 604800, default: 86400, description: How long the old URL still works}
       examples: [{gracePeriodSeconds: 3600}]
     RequestHeader: {x-go: messages.HeaderJSON, description: A header of a request, examples: [{name: X-Github-Event, value: push}]}
     RequestSample:

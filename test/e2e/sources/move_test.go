@@ -152,7 +152,7 @@ func TestMoveKeepsSettingsAndSwitchesAfterTheDrain(t *testing.T) {
 	next.acme().Read("/endpoint/erp/transformation").Has(`{"byCustomer":false}`)
 	next.acme().Read("/endpoint/" + refreshed.ID + "/transformation").Has(`{"byCustomer":true,"capabilities":["ManageEndpoint","ViewEndpointSecret"]}`)
 	next.acme().Read("/endpoint/" + own.ID).Has(`{"restricted":true}`)
-	next.acme().Read("/endpoint/" + own.ID + "/oauth").Has(`{"byCustomer":true}`)
+	next.acme().Read("/endpoint/" + own.ID + "/oauth").Field("config").Has(`{"byCustomer":true}`)
 	next.acme().Read("/endpoint/" + own.ID + "/health").Has(`{"state":"paused"}`)
 	next.acme().Read("/endpoint/" + ordered.ID + "/order").Has(`{"ordered":true,"onFailure":"skip"}`)
 	flow, err := next.api.Destination(t.Context(), "flow:"+erp.ID)

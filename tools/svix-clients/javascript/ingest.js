@@ -90,8 +90,10 @@ notEqual(key, whsec);
 await endpoint[setHeaders]("github", "erp", { headers: { Authorization: "Bearer erp", "X-Region": "eu" } });
 equal(await endpoint.getHeaders("github", "erp"), { headers: { "X-Region": "eu" }, sensitive: ["Authorization"] });
 
-// Both URLs work after a rotation.
+// The first URL still works after ten rotations, which is the limit.
+for (let n = 0; n < 9; n++) await source.rotateToken("github");
 const { ingestUrl } = await source.rotateToken("github");
+await rejects(source.rotateToken("github"), { code: 400 });
 notEqual(ingestUrl, github.ingestUrl);
 equal((await source.get("github")).ingestUrl, ingestUrl);
 for (const target of [github.ingestUrl, ingestUrl]) {

@@ -2,12 +2,12 @@
 // results. The account must be empty, and the server must not retry.
 //
 //   SVIX_SERVER_URL=... SVIX_TOKEN=... node methods.js svix1|svix2
-import { deepEqual as equal, notEqual, ok, rejects } from "node:assert/strict";
+import { deepEqual as equal, notEqual, ok, rejects, throws } from "node:assert/strict";
 import { once } from "node:events";
 import { createServer } from "node:http";
 import { text } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
-import { Webhook as StandardWebhook } from "standardwebhooks";
+import { Webhook as StandardWebhook, WebhookAsymmetric, WebhookAsymmetricSigner } from "standardwebhooks";
 
 const { SVIX_SERVER_URL: serverUrl, SVIX_TOKEN: token } = process.env;
 ok(serverUrl && token, "SVIX_SERVER_URL and SVIX_TOKEN are required");
@@ -42,9 +42,15 @@ const url = `http://127.0.0.1:${receiver.address().port}/hook`;
 const withContent = { withContent: true };
 const ids = (page) => page.data.map((item) => item.id);
 
-// awaitAttempt waits for a message's attempt with this number. It verifies the request with both
-// libraries and both secrets, and returns the attempt.
-async function awaitAttempt(id, number, payload) {
+/**
+ * Waits for a message's attempt with this number. It verifies the request with both libraries and
+ * both secrets, and returns the attempt.
+ * @param {string} id
+ * @param {number} number
+ * @param {unknown} payload
+ * @param {(request: { headers: Record<string, string>, body: string }) => void} [check] tests the request further
+ */
+async function awaitAttempt(id, number, payload, check = () => {}) {
   const deadline = Date.now() + 60_000;
   let page;
   while ((page = await messageAttempt.listByMsg("shop", id, withContent)).data.length < number) {
@@ -57,6 +63,7 @@ async function awaitAttempt(id, number, payload) {
     new Webhook(key).verify(body, headers);
     new StandardWebhook(key).verify(body, headers);
   }
+  check({ headers, body });
   return page.data[0];
 }
 
@@ -164,6 +171,32 @@ if (library !== "svix1") {
   await message.createBatch("shop", { messages }, { idempotencyKey: "batch" });
   await rejects(message.createBatch("shop", { messages: [...messages, { eventType: "a b", payload: {} }] }), { code: 422 });
   equal((await message.list("shop", { tag: "batch", ...withContent })).data.map(({ payload }) => payload.order), [2, 1]);
+}
+
+// An Ed25519 key in the form of Standard Webhooks, whose library verifies v2a
+const privateKey = `whsk_${Buffer.alloc(32, 7).toString("base64")}`;
+const publicKeys = [new WebhookAsymmetricSigner(privateKey).publicKey()];
+await endpoint.rotateSecret("shop", "erp", { key: privateKey });
+equal((await endpoint.getSecret("shop", "erp")).key, publicKeys[0]);
+const signed = await message.create("shop", { eventType: "order.paid", payload: { order: 8 } });
+await awaitAttempt(signed.id, 1, { order: 8 }, ({ headers, body }) => {
+  equal(new WebhookAsymmetric(erp.id, publicKeys).verify(body, headers), { order: 8 });
+  throws(() => new WebhookAsymmetric("ep_other", publicKeys).verify(body, headers), /No matching signature/);
+});
+
+equal(ids(await application.list({ excludeAppsWithNoEndpoints: true })), [shop.id]);
+if (library !== "svix1") {
+  equal(await message.bulkExpungeContent("shop", { ids: [signed.id, "none"] }), { results: { [signed.id]: "expunged", none: "not-found" } });
+  equal((await message.get("shop", signed.id, withContent)).payload, { expired: true });
+
+  equal([(await endpoint.getOauthConfig("shop", "erp")).enabled, (await endpoint.getMtlsConfig("shop", "erp")).enabled], [false, false]);
+  const client = { tokenUrl: url, clientId: "shop", clientSecret: "secret", grantType: "clientCredentials", authMethod: "clientSecretPost" };
+  const stored = await fetch(`${serverUrl}/api/v1/app/shop/endpoint/erp/oauth`, {
+    method: "PUT", headers: { Authorization: `Bearer ${token}`, "Content-Type": "application/json" }, body: JSON.stringify(client),
+  });
+  equal(stored.status, 204, await stored.text());
+  const { enabled, config } = await endpoint.getOauthConfig("shop", "erp");
+  equal([enabled, config.clientId], [true, "shop"]);
 }
 
 // A customer's token. Version 1.x keeps the slash, and requests //api/v1.

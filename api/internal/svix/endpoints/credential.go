@@ -18,19 +18,8 @@ import (
 	"github.com/harepost/harepost/internal/weburl"
 )
 
-// getSetting returns the handler that responds with a setting, or with 404 if the endpoint lacks it.
+// getSetting returns the handler that responds with a setting, and whether the endpoint has it.
 func getSetting[T any](show func(*rest.Call, *fanout.Endpoint) *T) func(*rest.Call, *fanout.Endpoint) error {
-	return func(c *rest.Call, e *fanout.Endpoint) error {
-		config := show(c, e)
-		if config == nil {
-			return &rest.Error{Status: fasthttp.StatusNotFound, Detail: "the endpoint does not have this setting"}
-		}
-		return jsonenc.Respond(c.HTTP, fasthttp.StatusOK, config)
-	}
-}
-
-// getSettingState is getSetting for Svix's other shape, which says whether the endpoint has it.
-func getSettingState[T any](show func(*rest.Call, *fanout.Endpoint) *T) func(*rest.Call, *fanout.Endpoint) error {
 	return func(c *rest.Call, e *fanout.Endpoint) error {
 		config := show(c, e)
 		return jsonenc.Respond(c.HTTP, fasthttp.StatusOK, struct {

@@ -59,11 +59,11 @@ func handlingRoutes(one string) []rest.Route {
 		{Method: "GET", Path: one + "/oauth", Access: rest.ViewBase, Scope: web.Read, Handler: withEndpoint(getSetting(showOAuth)), Doc: web.Doc{
 			ID: "getEndpointOAuth", Tag: "Endpoints", Summary: "Get an endpoint's OAuth2 client",
 			Description: "Secrets are left out.",
-			Out:         web.Out(200, "OAuth", "The client"),
+			Out:         web.Out(200, "OAuthState", "The client"),
 		}},
-		{Method: "GET", Path: one + "/oauth-config", Access: rest.ViewBase, Scope: web.Read, Handler: withEndpoint(getSettingState(showOAuth)), Doc: web.Doc{
+		{Method: "GET", Path: one + "/oauth-config", Access: rest.ViewBase, Scope: web.Read, Handler: withEndpoint(getSetting(showOAuth)), Doc: web.Doc{
 			ID: "getEndpointOAuthState", Tag: "Endpoints", Summary: "Get the state of an endpoint's OAuth2 client",
-			Description: "Secrets are left out.",
+			Description: "Svix's other path for getEndpointOAuth.",
 			Out:         web.Out(200, "OAuthState", "The client"),
 		}},
 		{Method: "PUT", Path: one + "/oauth", Access: rest.ManageEndpoint, Scope: web.Full, Handler: putOAuth, Flags: rest.ActsOnEndpoint, Doc: web.Doc{
@@ -89,11 +89,11 @@ func handlingRoutes(one string) []rest.Route {
 		{Method: "GET", Path: one + "/mtls", Access: rest.ViewBase, Scope: web.Read, Handler: withEndpoint(getSetting(showMTLS)), Doc: web.Doc{
 			ID: "getEndpointMTLS", Tag: "Endpoints", Summary: "Get an endpoint's certificates",
 			Description: "The private key is left out.",
-			Out:         web.Out(200, "MTLS", "The certificates"),
+			Out:         web.Out(200, "MTLSState", "The certificates"),
 		}},
-		{Method: "GET", Path: one + "/mtls-config", Access: rest.ViewBase, Scope: web.Read, Handler: withEndpoint(getSettingState(showMTLS)), Doc: web.Doc{
+		{Method: "GET", Path: one + "/mtls-config", Access: rest.ViewBase, Scope: web.Read, Handler: withEndpoint(getSetting(showMTLS)), Doc: web.Doc{
 			ID: "getEndpointMTLSState", Tag: "Endpoints", Summary: "Get the state of an endpoint's certificates",
-			Description: "The private key is left out.",
+			Description: "Svix's other path for getEndpointMTLS.",
 			Out:         web.Out(200, "MTLSState", "The certificates"),
 		}},
 		{Method: "PUT", Path: one + "/mtls", Access: rest.ManageEndpoint, Scope: web.Full, Handler: putMTLS, Flags: rest.ActsOnEndpoint, Doc: web.Doc{

@@ -2,6 +2,7 @@ package messages
 
 import (
 	"cmp"
+	"errors"
 
 	"github.com/valyala/fasthttp"
 
@@ -42,6 +43,39 @@ func expungePayload(c *rest.Call) error {
 		return err
 	}
 	return c.NoContent(c.Engine.History().ExpungePayload(c.Context, c.Account, c.App.ID, m.ID))
+}
+
+// maxExpunged is Svix's limit for the ids of one request.
+const maxExpunged = 250
+
+func expungePayloads(c *rest.Call) error {
+	refs := rest.ReadNames(c.Body().Field("ids"), 0, maxExpunged)
+	if err := c.Err(); err != nil {
+		return err
+	}
+	// All are read first, because an id and an eventId may name the same message.
+	results, found := map[string]string{}, map[fanout.ID]bool{}
+	for _, ref := range refs {
+		results[ref] = "not-found" // in Svix, also if only the payload is gone
+		m, err := c.Engine.History().Message(c.Context, c.Account, c.App.ID, ref, false)
+		if errors.Is(err, fanout.ErrNotFound) {
+			continue
+		} else if err != nil {
+			return err
+		}
+		found[m.ID] = true // a message whose payload has expired still has responses
+		if !m.Expired {
+			results[ref] = "expunged"
+		}
+	}
+	for id := range found {
+		if err := c.Engine.History().ExpungePayload(c.Context, c.Account, c.App.ID, id); err != nil {
+			return err
+		}
+	}
+	return jsonenc.Respond(c.HTTP, fasthttp.StatusOK, struct {
+		Results map[string]string `json:"results"`
+	}{results})
 }
 
 func listMessages(c *rest.Call) error {

@@ -65,6 +65,11 @@ func Routes() []rest.Route {
 			Description: "Also erases the responses of its attempts, and drops its retries.",
 			Responses:   []string{"Done"},
 		}},
+		{Method: "POST", Path: app + "/msg/bulk-expunge", Access: rest.Organization, Scope: web.Full, Handler: expungePayloads, Doc: web.Doc{
+			ID: "expungeMessages", Tag: "Messages", Summary: "Expunge the payloads of several messages",
+			Description: "Does what expungeMessage does, for one message after another. After a failure, some may be expunged: repeat the request.",
+			Params:      []string{"IdempotencyKey"}, In: "BulkExpunge", Out: web.Out(200, "BulkExpungeResults", "The result for each id"),
+		}},
 		{Method: "DELETE", Path: message + "/attempt/{attempt}/content", Access: rest.Organization, Scope: web.Full, Handler: expungeResponse, Doc: web.Doc{
 			ID: "expungeAttempt", Tag: "Attempts", Summary: "Expunge an attempt's response",
 			Description: "The attempt itself stays.",

@@ -87,6 +87,16 @@ func WritePage[T, V any](c *Call, found fanout.Page[T], key func(*T) string, vie
 	return jsonenc.Respond(c.HTTP, fasthttp.StatusOK, v)
 }
 
+// WritePart is WritePage for the items of a page that a filter has kept. The list continues beyond
+// the whole page, so a request takes no longer for a filter that keeps few.
+func WritePart[T, V any](c *Call, whole fanout.Page[T], kept []T, key func(*T) string, view func(*T) V) error {
+	v, page := showPage(c, fanout.Page[T]{Items: kept, Done: whole.Done}, key, view)
+	if n := len(whole.Items); n > 0 && !page.Cut && !c.emptyPage {
+		v.setIterators(key(&whole.Items[0]), key(&whole.Items[n-1]))
+	}
+	return jsonenc.Respond(c.HTTP, fasthttp.StatusOK, v)
+}
+
 // WriteScan is WritePage for a bounded scan of messages. The list continues after the last message
 // that was examined, which need not be in the page.
 func WriteScan[V any](c *Call, s fanout.Search, found fanout.Page[fanout.Found], scanned fanout.Scanned, view func(*fanout.Found) V) error {
@@ -114,11 +124,15 @@ func showPage[T, V any](c *Call, found fanout.Page[T], key func(*T) string, view
 	page := paging.Fill(found.Items, c.Backward, view)
 	v := pageJSON{Data: page.Data, Done: found.Done && !page.Cut}
 	if page.Last != nil {
-		next := key(page.Last)
-		if strings.HasPrefix(next, "-") {
-			next = forwardMark + next
-		}
-		v.Next, v.Previous = &next, new("-"+key(page.First))
+		v.setIterators(key(page.First), key(page.Last))
 	}
 	return v, page
+}
+
+// setIterators makes the list continue before the key first, and after the key last.
+func (v *pageJSON) setIterators(first, last string) {
+	if strings.HasPrefix(last, "-") {
+		last = forwardMark + last
+	}
+	v.Next, v.Previous = &last, new("-"+first)
 }

@@ -328,7 +328,7 @@ func (c *inboxesUpdateCmd) Run(sh *terminal.Shell, api *remote.Session, parsed *
 
 type inboxesRotateURLCmd struct {
 	inboxArgs `embed:""`
-	Grace     time.Duration `name:"grace" default:"48h" help:"How long the old URL keeps working, in whole seconds up to 7d. Use 0s if it has leaked."`
+	Grace     time.Duration `name:"grace" default:"24h" help:"How long the old URL keeps working, in whole seconds up to 7d. Use 0s if it has leaked."`
 }
 
 // Run replaces the URL, and prints the new one.

@@ -94,7 +94,7 @@ func TestClientWithOnlyACertificateNeedsThatCertificate(t *testing.T) {
 	org.Root().Put("/v1/credentials/erp", `{"origins":[%q],"oauth":%s}`, url, client).Is(400).Mentions("oauth.auth_method")
 	ep.Put("/mtls", `{"identity":%q,"origins":[%q,%q]}`, identity, url, tokenURL).Is(204)
 	ep.Put("/oauth", "%s", client).Is(204)
-	ep.Read("/oauth").Has(`{"authMethod":"tlsClientAuth"}`)
+	ep.Read("/oauth").Has(`{"enabled":true}`).Field("config").Has(`{"authMethod":"tlsClientAuth"}`)
 	app.Send("a").AwaitAttempts(1).Only().Mentions("responded without an access_token") // after the handshake
 	ep.Delete("/mtls").Is(204)
 	app.Send("a").AwaitAttempts(1).Only().Has(`{"cause":"credential_error"}`).Mentions("needs a client certificate")
@@ -175,8 +175,9 @@ func TestCertificateAndAuthorityAreSetApartAsInSvix(t *testing.T) {
 	ca, app := cmdtest.NewAuthority(t), org.NewApp()
 	ep := app.NewEndpoint(listenTLS(t, ca.Demanding(tls.RequireAndVerifyClientCert)))
 	deliver := func() svixuser.Response { return app.Send("a").AwaitAttempts(1).Only() }
-	ep.Get("/mtls").NotFound()
-	ep.Read("/mtls-config").Has(`{"enabled":false,"config":null}`)
+	for _, path := range []string{"/oauth", "/oauth-config", "/mtls", "/mtls-config"} {
+		ep.Read(path).Has(`{"enabled":false,"config":null}`)
+	}
 	ep.Put("/ca", `{"cert":%q}`, ca.PEM).Is(204)
 	deliver().Mentions("requires a client certificate")
 	ep.Put("/mtls", `{"identity":%q}`, ca.Identity("a", time.Now().Add(time.Hour))).Is(204)

@@ -36,30 +36,34 @@ func TestInboxWaitsForItsSecretAndAcceptsTwoInARotation(t *testing.T) {
 	in.signedWith("newest").Is(200)
 }
 
-func TestOldURLsLastTwoDaysAndAreLimited(t *testing.T) {
+func TestOldURLsLastADayAndAreLimited(t *testing.T) {
 	s, in := serveInbox(t, "none")
 	urls := []svixuser.Resource{in.Public}
 	rotate := func(body string) {
 		urls = append(urls, in.At(in.Settings.Post("/url/rotate", body).Is(200).Text("url")))
 	}
-	check := func(want ...int) {
+	check := func(ended int) {
 		t.Helper()
-		for i, url := range urls {
-			url.Post("", "{}").Is(want[i])
+		for _, url := range urls[:ended] {
+			url.Post("", "{}").Is(404)
+		}
+		for _, url := range urls[ended:] {
+			url.Post("", "{}").Is(200)
 		}
 	}
 	rotate("")
-	s.advance(day)
-	rotate("")
-	rotate("")
+	s.advance(day / 2)
+	for range 9 {
+		rotate("")
+	}
 	in.Settings.Post("/url/rotate", "").Is(400).Mentions("gracePeriodSeconds")
-	check(200, 200, 200, 200)
-	s.advance(day)
-	check(404, 200, 200, 200)
+	check(0)
+	s.advance(day / 2)
+	check(1)
 	in.newest().Has(`{"code":"old_url"}`)
 	rotate(`{"gracePeriodSeconds":0}`)
 	s.restart()
-	check(404, 404, 404, 404, 200)
+	check(len(urls) - 1)
 }
 
 func TestInboxIsEncryptedBackedUpAndRestored(t *testing.T) {

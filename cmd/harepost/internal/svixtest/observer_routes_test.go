@@ -128,7 +128,7 @@ func svixRoutes() []route {
 		{name: "GET" + endpoint + "/transformation"},
 		{name: "PATCH" + endpoint + "/transformation", bodies: []string{`{` + script + `,"enabled":true}`}},
 		{name: "POST" + endpoint + "/transformation/simulate", bodies: []string{`{` + script + `,` + sample + `}`, `{` + script + `,"msgId":"{msg}"}`}},
-		{name: "GET" + endpoint + "/oauth", status: 404},
+		{name: "GET" + endpoint + "/oauth"},
 		{name: "GET" + endpoint + "/oauth-config"},
 		{name: "PUT" + endpoint + "/oauth", bodies: []string{
 			`{"tokenUrl":"` + svixuser.UnusedURL + `","clientId":"a","clientSecret":"b","grantType":"refreshToken","refreshToken":"c",` +
@@ -137,7 +137,7 @@ func svixRoutes() []route {
 		{name: "DELETE" + endpoint + "/oauth"},
 		{name: "GET" + endpoint + "/ca"},
 		{name: "PUT" + endpoint + "/ca", bodies: []string{`{"cert":null}`}},
-		{name: "GET" + endpoint + "/mtls", status: 404},
+		{name: "GET" + endpoint + "/mtls"},
 		{name: "GET" + endpoint + "/mtls-config"},
 		{name: "PUT" + endpoint + "/mtls", bodies: []string{`{"identity":"a","ca":"b","origins":["https://a.example"]}`}, status: 422}, // the endpoint has no TLS
 		{name: "DELETE" + endpoint + "/mtls"},
@@ -182,6 +182,7 @@ func svixRoutes() []route {
 		{name: "POST" + endpoint + "/bulk-replay", bodies: []string{
 			`{"since":"{earlier}","until":"{soon}","eventTypes":["{name}"],"channel":"eu","status":2,"statusCodeClass":500,"tag":"t"}`,
 		}},
+		{name: "POST" + app + "/msg/bulk-expunge", bodies: []string{`{"ids":["{msg}"]}`}},
 		{name: "POST" + app + "/msg/expunge-all-contents"},
 		{name: "GET /background-task", query: orderQuery + "&status=finished&task=endpoint.replay&endpoint_id={endpoint}"},
 		{name: "GET /background-task/{task}"},
