@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/test/must"
 )
@@ -57,6 +58,23 @@ func TestUsedIdempotencyKeyNeedsTheSameBodyOnEverySvixRoute(t *testing.T) {
 			t.Errorf("%s: %s, and then %s", c[0], first.body, repeat.body)
 		}
 		post(c[3]).wantParts(409, "its own key")
+	}
+}
+
+// The bytes are what commands 9 and 10 store.
+func TestStoredResponseIsReadWithAndWithoutTheDigestOfItsRequest(t *testing.T) {
+	t.Parallel()
+	s, key := startDev(t)
+	account, err := engine.ParseAccountID(s.do("GET", "/v1/session", key, "").want(200)["account_id"].(string))
+	must.NoError(t, err)
+	first := s.do("POST", "/api/v1/app", key, `{"name":"a"}`).body
+	for stored, status := range map[string]int{"\x00\xc9" + first: 201, "\x00\x000123456789abcdef\x00\xc9" + first: 409} {
+		name := fmt.Sprint(status)
+		hash := web.HashParts([]byte(name), []byte(key), []byte("app"), nil)
+		must.NoError(t, s.engine.Catalog().SaveResponse(t.Context(), account, [16]byte(hash[:]), []byte(stored)))
+		got := s.do("POST", "/api/v1/app", key, `{"name":"b"}`, "Idempotency-Key: "+name)
+		got.want(status)
+		must.Equal(t, "it is the first response", got.body == first, status == 201)
 	}
 }
 

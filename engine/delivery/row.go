@@ -233,7 +233,8 @@ func DecodeRow(b []byte) (Row, error) {
 			r.Fail()
 		}
 	}
-	if a := &w.Amended; version == retargetedVersion {
+	a := &w.Amended
+	if version == retargetedVersion {
 		if a.RetargetedAt, a.RetargetedAgain = r.Varint(), r.Bool(); a.RetargetedAt == 0 {
 			r.Fail()
 		}

@@ -139,7 +139,8 @@ func (ap *applier) replaceRecord(c *command.Control, w *delivery.Row, rec *deliv
 	if rec.ID != old.ID || rec.Account != old.Account || rec.BodyCRC != old.BodyCRC || rec.OfMessage() {
 		return false, fmt.Errorf("the record belongs to another delivery: %w", wire.ErrMalformed)
 	}
-	if a := &w.Amended; rec.Target.URL != old.Target.URL {
+	a := &w.Amended
+	if rec.Target.URL != old.Target.URL {
 		if ap.stamp.Version >= protocol.Release0_12 {
 			a.RetargetedAt, a.RetargetedAgain = max(c.At, 1), a.FirstURL != ""
 		}

@@ -72,7 +72,8 @@ func (p *payloadFilter) matchesMessage(d *delivery.Delivery, found *state.Stored
 	if err == nil {
 		content, err = p.vault.OpenPayload(account.ID(d.Account), d.Message.ID, stored, isSealed)
 	}
-	if p.message, p.wasFinished, p.hadText = d.Message.ID, found.Status.Final(), false; err == nil {
+	p.message, p.wasFinished, p.hadText = d.Message.ID, found.Status.Final(), false
+	if err == nil {
 		p.hadText, searchedBytes, err = p.text.IsInMessage(&content, d.Message.ContentType)
 	}
 	if err != nil && !errors.Is(err, fanout.ErrPayloadGone) {

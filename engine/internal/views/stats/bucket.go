@@ -69,7 +69,8 @@ func bucketFields(c *codec.Coder, b *bucket) {
 		used |= 1 << latencyClasses
 	}
 	c.Uvarint(&used)
-	if c.Check(used>>latencyClasses <= 1); used>>latencyClasses == 1 {
+	c.Check(used>>latencyClasses <= 1)
+	if used>>latencyClasses == 1 {
 		c.Int64(&b.repeated)
 	}
 	for used &= 1<<latencyClasses - 1; used != 0; used &= used - 1 {

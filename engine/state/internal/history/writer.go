@@ -110,7 +110,8 @@ func (w *Writer) PutAttempt(b *pebble.Batch, d *Delivery, url string, made *deli
 	}
 
 	w.setPlaces(d.App, d.Endpoint, d.Channels, d.Tags, d.EventType, d.Pooled)
-	if w.value = append(w.value[:0], d.Message[:]...); d.Uncounted {
+	w.value = append(w.value[:0], d.Message[:]...)
+	if d.Uncounted {
 		w.value = append(w.value, uncountedMark)
 	}
 	if err := w.index(b, &entry{keys.SpaceAttemptIndex, d.Account, at.class(), id}, w.value); err != nil {
