@@ -231,9 +231,18 @@ func TestEveryDocumentedResponse(t *testing.T) {
 	r.particular()
 	r.exports()
 	r.duringUpgrade()
+	r.namesInUse()
 	r.sessions()
 	finishRefusedJobs()
 	r.end()
+}
+
+func (r *tour) namesInUse() {
+	s := startServer(r.t, Options{}, nil)
+	r.ask(s, 201, "POST", "/v1/accounts", "", adminToken, `{"name":"shop"}`)
+	r.ask(s, 409, "POST", "/v1/accounts", "", adminToken, `{"name":"shop"}`)
+	other := r.ask(s, 201, "POST", "/v1/accounts", "", adminToken, `{"name":"blog"}`).want(201)["account_id"].(string)
+	r.ask(s, 409, "PATCH", "/v1/accounts/{id}", other, adminToken, `{"name":"shop"}`)
 }
 
 // general provokes the errors that every operation below root can return.

@@ -61,17 +61,24 @@ func TestUsedIdempotencyKeyNeedsTheSameBodyOnEverySvixRoute(t *testing.T) {
 	}
 }
 
-// The bytes are what commands 9 and 10 store.
+// otherDigest is how commands 10 begin the stored response to a request with some other body.
+const otherDigest = "\x00\x000123456789abcdef"
+
+// storeResponse stores the bytes that a request under /api/v1 with an idempotency key has left.
+func (s *testServer) storeResponse(key, idempotencyKey, route, stored string) {
+	account, err := engine.ParseAccountID(s.do("GET", "/v1/session", key, "").want(200)["account"].(map[string]any)["id"].(string))
+	must.NoError(s.t, err)
+	hash := web.HashParts([]byte(idempotencyKey), []byte(key), []byte(strings.TrimPrefix(route, "/api/v1/")), nil)
+	must.NoError(s.t, s.engine.Catalog().SaveResponse(s.t.Context(), account, [16]byte(hash[:]), []byte(stored)))
+}
+
 func TestStoredResponseIsReadWithAndWithoutTheDigestOfItsRequest(t *testing.T) {
 	t.Parallel()
 	s, key := startDev(t)
-	account, err := engine.ParseAccountID(s.do("GET", "/v1/session", key, "").want(200)["account_id"].(string))
-	must.NoError(t, err)
 	first := s.do("POST", "/api/v1/app", key, `{"name":"a"}`).body
-	for stored, status := range map[string]int{"\x00\xc9" + first: 201, "\x00\x000123456789abcdef\x00\xc9" + first: 409} {
+	for stored, status := range map[string]int{"\x00\xc9" + first: 201, otherDigest + "\x00\xc9" + first: 409} {
 		name := fmt.Sprint(status)
-		hash := web.HashParts([]byte(name), []byte(key), []byte("app"), nil)
-		must.NoError(t, s.engine.Catalog().SaveResponse(t.Context(), account, [16]byte(hash[:]), []byte(stored)))
+		s.storeResponse(key, name, "/api/v1/app", stored)
 		got := s.do("POST", "/api/v1/app", key, `{"name":"b"}`, "Idempotency-Key: "+name)
 		got.want(status)
 		must.Equal(t, "it is the first response", got.body == first, status == 201)

@@ -189,6 +189,12 @@ func TestEveryDocumentedSvixResponse(t *testing.T) {
 			r.saw("POST", route, a.status)
 		}
 	}
+	for _, op := range svixOperations(t) {
+		if target := scene.target(op, "", nil); op.method == "POST" && !strings.HasSuffix(op.path, "/msg") && !strings.HasSuffix(op.path, "/batch") {
+			scene.storeResponse(scene.key, "used", target, otherDigest+"\x00\xcc")
+			r.saw("POST", op.path, scene.do("POST", target, scene.key, op.example(), "Idempotency-Key: used").status)
+		}
+	}
 	scene.receiveAndPoll(r)
 	scene.visit(r)
 

@@ -46,6 +46,9 @@ func (r *tour) duringUpgrade() {
 	key := created["api_key"].(string)
 	r.ask(s, 409, "PATCH", "/v1/default-policy", "", key, `{"retry_on":[409]}`).refused(409, "policy", "n2", "upgrade")
 	r.ask(s, 409, "GET", exportRoute, "", key, "").refused(409, "export", "n2")
+	support, _ := s.keyWith(key, `{"scope":"support"}`) // an older node would not mask the URLs that its filter compares
+	r.ask(s, 409, "POST", "/v1/dead-letters/replay", "", support, `{"filter":{"target_contains":"/a"}}`).refused(409, "n2")
+	r.ask(s, 409, "POST", "/v1/deliveries/change", "", support, `{"filter":{"target_contains":"/a"},"change":{"delay_ms":0}}`).refused(409, "n2")
 	r.ask(s, 202, "POST", "/v1/send", "", key, later("http://localhost:19999/", ""))
 	r.ask(s, 200, "PATCH", "/v1/default-policy", "", key, `{"timeout_ms":2000,"retry_on":[409]}`)
 }

@@ -82,7 +82,7 @@ func TestRepeatedCreateSucceedsOnlyIfTheObjectIsAsAsked(t *testing.T) {
 
 	url := strings.Replace(s.targetURL, "http://", "http://me:hush@", 1)
 	f("endpoints create Globex "+url+" --uid erp --event-type order.sent,order.paid --channel eu --trust-target -H X-Team:ops -H Authorization:hush --secret "+firstSecret,
-		change{"/hook", "/other", "the URL differs"}, change{"me:hush", "me:other", "the URL differs"}, 
+		change{"/hook", "/other", "the URL differs"}, change{"me:hush", "me:other", "the URL differs"},
 		change{"order.sent,", "", "--event-type"}, change{"eu", "us", "--channel"}, change{"--uid", "--disabled --uid", "--disabled"},
 		change{":ops", ":dev", "the header X-Team differs"}, change{"X-Team", "X-Other", "X-Other"}, change{"Authorization:hush", "Authorization:other", "Authorization"},
 		change{firstSecret, secondSecret, "the secret"},

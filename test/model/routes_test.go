@@ -65,8 +65,6 @@ var otherStatus = map[string]int{
 	"/v1/cluster":                http.StatusNotFound,
 	"/v1/backups":                http.StatusConflict,
 	"/v1/sources/{name}/refused": http.StatusNotFound,
-	endpointPath + "/mtls":       http.StatusNotFound,
-	endpointPath + "/oauth":      http.StatusNotFound,
 }
 
 // requireEveryRoute checks that every route finds its subject at a new customer. Without this check,

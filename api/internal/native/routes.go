@@ -102,7 +102,7 @@ func (h *Handlers) deliveryRoutes() []web.Route {
 			Description: "Starts a job that cancels every queued or retrying delivery that matches the filter.",
 			In:          "Bulk",
 			Out:         web.Out(200, "DryRun", "With dry_run: the number of matching deliveries.").Or(202, "Job", "The job has started. It resumes after a restart."),
-			Responses:   []string{"TooManyJobs", "UpgradeNodes"},
+			Responses:   []string{"TooManyJobs"},
 		}},
 		{Method: "POST", Path: "/v1/deliveries/{id}/cancel", Access: Account, Scope: web.Full, Handle: h.CancelDelivery, Doc: web.Doc{
 			ID: "cancelDelivery", Tag: "Dead letters and control", Summary: "Cancel a pending delivery",
@@ -135,7 +135,7 @@ func (h *Handlers) deadLetterRoutes() []web.Route {
 				"does a request body.",
 			Params:    withFilters("DeadStatus", "PurgeAll", "PurgeDryRun", "PurgeAsOf", "PurgeRate"),
 			Out:       web.Out(200, "DryRun", "With dry_run: the number of matching deliveries.").Or(202, "Job", "The job has started. It resumes after a restart."),
-			Responses: []string{"TooManyJobs", "UpgradeNodes"},
+			Responses: []string{"TooManyJobs"},
 		}},
 		{Method: "POST", Path: "/v1/dead-letters/replay", Access: Account, Scope: web.Support, Handle: h.ReplayDeadLetters, Flags: web.DryRun, Doc: web.Doc{
 			ID: "replayDeadLetters", Tag: "Dead letters and control", Summary: "Replay dead letters by filter",

@@ -92,10 +92,11 @@ func TestMessagesAndSettingsCanBeWrittenBack(t *testing.T) {
 	for _, c := range []struct{ method, setting, action, secrets string }{
 		{"PUT", "/headers", "", ""}, {"PATCH", "/headers", "", ""}, {"PUT", "/filter", "", ""}, {"PUT", "/order", "", ""}, {"PUT", "/ca", "", ""},
 		{"PATCH", "/transformation", "", ""}, {"POST", "/secret", "/rotate", ""},
-		{"PUT", "/oauth", "", `"clientSecret":"s"`}, {"PUT", "/signature-secret", "", `"secret":"s"`},
+		{"PUT", "/signature-secret", "", `"secret":"s"`},
 	} {
 		wantAccepted(ep, c.method, c.setting+c.action, edited(ep.Read(c.setting), c.secrets))
 	}
+	wantAccepted(ep, "PUT", "/oauth", edited(ep.Read("/oauth").Field("config"), `"clientSecret":"s"`))
 	ep.Read("/headers").Has(`{"headers":{"A":"b"},"sensitive":["Authorization"]}`)
 
 	withheld := ep.As(app.CustomerToken(`"readOnly":true`)).Read("/transformation")

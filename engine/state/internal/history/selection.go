@@ -164,13 +164,14 @@ func (v *view) isTest(message delivery.ID) bool {
 	return m.ReplayFrom == NeverReplayed
 }
 
-// startsFailures reports whether h is the first of its message's attempts at an endpoint in w, and
+// startsFailures reports whether h is the first of its message's failed attempts at an endpoint in w, and
 // no attempt there has ever succeeded.
 func (v *view) startsFailures(h hit, endpoint fanout.ID, w window) (found bool) {
 	c := v.in(keys.SpaceAttempt)
 	for key := range c.under(endpointPrefix(keys.SpaceAttempt, v.account, h.message, endpoint)) {
-		inside := w.contains(lastID(key))
-		if inside && !found && lastID(key) != h.id || c.attempt().Status == fanout.Success {
+		status := c.attempt().Status
+		inside := status == fanout.Fail && w.contains(lastID(key))
+		if inside && !found && lastID(key) != h.id || status == fanout.Success {
 			return false
 		}
 		found = found || inside
