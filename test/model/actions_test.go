@@ -209,11 +209,7 @@ func (w *world) changeEndpoint(rng *rand.Rand) {
 	case n == 2 && e.eventTypes == nil:
 		e.eventTypes = []string{oneOf(rng, eventTypes...)}
 		w.patch(e, object{"eventTypes": e.eventTypes})
-		for _, d := range w.entries {
-			if d.endpoint == e && d.pending() && d.resends == 0 && !e.subscribes(d.message) {
-				d.cancel()
-			}
-		}
+		w.cancelAt(e, func(d *entry) bool { return d.resends == 0 && !e.subscribes(d.message) })
 	case n == 2:
 		e.eventTypes = nil
 		w.patch(e, object{"eventTypes": nil})
@@ -255,10 +251,18 @@ func (w *world) deleteEndpoint(rng *rand.Rand) {
 		w.call("DELETE", e.path(), nil, 204)
 		e.deleted = true
 		e.webhooks["endpoint.deleted"]++
-		for _, d := range w.entries {
-			if d.endpoint == e && d.pending() {
-				d.cancel()
-			}
+		w.cancelAt(e, func(*entry) bool { return true })
+	}
+}
+
+// cancelAt cancels the pending messages that a change of their endpoint leaves unwanted. The change also
+// ends a breaker's wait, so an attempt may have ended some of them first.
+func (w *world) cancelAt(e *endpoint, isUnwanted func(*entry) bool) {
+	synctest.Wait()
+	w.noteEndings()
+	for _, d := range w.entries {
+		if d.endpoint == e && d.pending() && isUnwanted(d) {
+			d.cancel()
 		}
 	}
 }

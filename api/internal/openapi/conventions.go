@@ -108,7 +108,7 @@ func commonInSvix(r *web.Route) common {
 	if r.Method != "GET" || slices.Contains(r.Doc.Params, "Limit") || slices.Contains(r.Doc.Params, "PollLimit") {
 		c.responses = append(c.responses, "Invalid")
 	}
-	if r.Method == "POST" && !slices.Contains(r.Doc.Responses, "Conflict") { // for its Idempotency-Key
+	if r.Method == "POST" && r.Flags&rest.OwnIdempotency == 0 && !slices.Contains(r.Doc.Responses, "Conflict") { // for its Idempotency-Key
 		c.responses = append(c.responses, "Conflict")
 	}
 	// A PUT that can create its object misses only the application, unless it creates that too.
