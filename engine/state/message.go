@@ -253,8 +253,11 @@ func (mw *messageWriter) noteCanceled(b *writeBatch, w *delivery.Row, from origi
 		}
 	}
 	at := w.UpdatedAt
-	if attempts, _ := w.DecodeAttempts(); len(attempts) > 0 && mw.knowsCanceled() { // malformed attempts have no time
-		at = max(at, attempts[len(attempts)-1].CreatedAt.UnixMilli()+1) // the last attempt in the history decides the status
+	if mw.knowsCanceled() { // the latest attempt in the history decides the status, and the clock may have gone back
+		attempts, _ := w.DecodeAttempts() // malformed attempts have no time
+		for i := range attempts {
+			at = max(at, attempts[i].CreatedAt.UnixMilli()+1)
+		}
 	}
 	return mw.noteEnded(b, d, reason, at)
 }

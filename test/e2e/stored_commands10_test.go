@@ -45,7 +45,7 @@ func TestServerOpensDataWithCountsAndCanceledMessages(t *testing.T) {
 	text, err := os.ReadFile(filepath.Join(root, "expected.json"))
 	must.NoError(t, err)
 	must.NoError(t, json.Unmarshal(text, &stored))
-	w := startWorld(t, "--data-dir", filepath.Join(root, "data"), "--retain-messages", "876000h")
+	w := startWorld(t, "--data-dir", filepath.Join(root, "data"), "--retention-messages", "876000h")
 	org := svixuser.APIAt(t, strings.TrimPrefix(w.server.URL, "http://"), stored.APIKey)
 	v1 := org.Root()
 

@@ -137,6 +137,9 @@ func (s *storedServer) reread(r storedRequest, payloads age) (got any, ok bool) 
 	if strings.HasPrefix(r.Path, "/api/v1/") {
 		agePayloads(r.Body, payloads)
 	}
+	if status == http.StatusOK && (strings.HasSuffix(r.Path, "/oauth") || strings.HasSuffix(r.Path, "/mtls")) {
+		got = got.(map[string]any)["config"] // releases before 0.12.0 returned only this part
+	}
 	return got, status == http.StatusOK
 }
 

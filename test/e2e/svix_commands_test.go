@@ -178,7 +178,7 @@ func TestSvixCommandsSendAndRecoverMessages(t *testing.T) {
 
 	u.prints("form.sent|--cursor", exitOK, "messages", "list", "shop", "--since", "1h", "--limit", "1")
 	u.omits("form.sent", "messages", "list", "shop", "--event-type", "paid,sample")
-	u.prints("1.50", exitOK, "messages", "list", "shop", "--channel", "eu", "--payload", "--json")
+	u.prints("1.50", exitOK, "messages", "list", "shop", "--channel", "eu", "--include-payload", "--json")
 	u.prints("--yes", exitUsage, "messages", "expunge", "shop", "first")
 	u.prints("1.50", exitOK, "messages", "get", "shop", "first")
 	u.run(exitOK, "messages", "expunge", "shop", "first", "--yes")

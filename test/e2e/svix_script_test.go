@@ -39,7 +39,7 @@ func TestCommandsSetAScriptAndExplainItsResults(t *testing.T) {
 		"messages attempts shop send --details":         `{"text":"hello"}`,
 		"messages get shop cancel":                      "skipped, canceled: the endpoint's script canceled",
 		"messages get shop fail":                        "harepost endpoints transformation try ep_",
-		"endpoints stats shop erp":                      "canceled by the script: 1 attempt",
+		"endpoints stats shop erp":                      "canceled by a person or the script: 1",
 		"endpoints attempts shop erp --status canceled": "canceled",
 	} {
 		cmdtest.Eventually(t, want, func() string { return u.output(strings.Fields(command)...) })

@@ -31,8 +31,8 @@ func TestEndpointIsDeletedBesideTheLastRelease(t *testing.T) {
 	waiting := app.Send("a")
 	ep.AwaitAttempts(1)
 	ep.Delete("").Is(204)
-	waiting.Read("?with_status=true").Field("delivery").Has(`{"status":"failed"}`)
 	waiting.AwaitAttempts(2).Mentions("the endpoint was deleted")
+	waiting.Read("?with_status=true").Field("delivery").Has(`{"status":"failed"}`) // as the last release stores it
 
 	c.lead(old)
 	waiting.Read("?with_status=true").Field("delivery").Has(`{"status":"failed"}`)
