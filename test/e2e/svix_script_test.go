@@ -37,7 +37,7 @@ func TestCommandsSetAScriptAndExplainItsResults(t *testing.T) {
 	u.prints("no amount", exitRefused, script("try", "--message", "fail")...)
 	for command, want := range map[string]string{
 		"messages attempts shop send --details":         `{"text":"hello"}`,
-		"messages get shop cancel":                      "skipped, canceled: the endpoint's script canceled",
+		"messages get shop cancel":                      "canceled, by a person, a change of the endpoint or its script",
 		"messages get shop fail":                        "harepost endpoints transformation try ep_",
 		"endpoints stats shop erp":                      "canceled by a person or the script: 1",
 		"endpoints attempts shop erp --status canceled": "canceled",

@@ -32,7 +32,6 @@ var reasons = map[string]string{
 	"disabled":    "the endpoint was disabled at acceptance",
 	"filter":      "the message did not pass the endpoint's filter",
 	"order":       "the endpoint is ordered, and an earlier message is not finished",
-	"canceled":    "by a person, a change of the endpoint or its script; the last attempt says which",
 }
 
 // reasonText returns a word of the API with its explanation.
@@ -100,7 +99,12 @@ func (e *progress) reasonWord() string {
 	return cmp.Or(e.Skipped, e.WaitingFor)
 }
 
-func (e *progress) reason() string { return reasonText(e.reasonWord()) }
+func (e *progress) reason() string {
+	if e.reasonWord() == "canceled" {
+		return "by a person, a change of the endpoint or its script; the last attempt says which"
+	}
+	return reasonText(e.reasonWord())
+}
 
 var progressView = view.View[progress]{
 	Columns:  []string{"ENDPOINT", "STATUS", "NEXT ATTEMPT", "REASON", "TARGET"},

@@ -72,7 +72,9 @@ func requestOf(k job.Kind, f *delivery.Filter, c *amend.Change) uint64 {
 	}
 	parts := []string{k.String()}
 	for _, field := range filters.All {
-		parts = append(parts, field.Text(f))
+		if field.IsSet(f) { // so that a new field changes no stored hash
+			parts = append(parts, field.Name, field.Text(f))
+		}
 	}
 	if c != nil {
 		parts = append(parts, c.Text)
