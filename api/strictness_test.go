@@ -6,6 +6,7 @@ import (
 	"net"
 	"net/http"
 	"path"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -176,10 +177,8 @@ func TestChunkedRequestsWithPausesShareAnInbox(t *testing.T) {
 	}
 	// A request that ends after them shows that they have begun.
 	s.do("POST", route, "", "{}"+half+half).want(401)
-	for _, c := range clients {
+	for _, c := range slices.Backward(clients) { // while the earlier ones still pause
 		fmt.Fprint(c, "\r\n0\r\n\r\n")
-	}
-	for _, c := range clients {
 		resp, err := http.ReadResponse(bufio.NewReader(c), nil)
 		must.NoError(t, err)
 		must.Equal(t, "the status of a request that was read whole, and has no signature", resp.StatusCode, 401)
