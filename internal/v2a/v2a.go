@@ -47,7 +47,7 @@ func IsKey(secret string) bool {
 func ParseKey(secret string) (Key, error) {
 	endpointID, encoded, found := strings.Cut(secret, "."+keyPrefix)
 	if !found || endpointID == "" || strings.ContainsAny(endpointID, ". ") {
-		return Key{}, errors.New("must be the endpoint's id at the sender, a dot and the public key, as in ep_123.whpk_...")
+		return Key{}, errors.New("must be the endpoint's id at the sender, a dot and the public key, as in ep_123.whpk_KEY")
 	}
 	public, err := base64.StdEncoding.DecodeString(encoded)
 	if err != nil || len(public) != ed25519.PublicKeySize {
