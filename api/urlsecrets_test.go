@@ -43,7 +43,20 @@ func TestFiltersFindOnlyWhatAKeyMaySeeOfAURL(t *testing.T) {
 	}
 	for _, list := range []string{"/v1/deliveries?target=", "/v2/logs?url="} {
 		s.do("GET", list+url.QueryEscape(shownURL), support, "").wantParts(200, "x7Kq***1wAs")
+		s.do("GET", list+url.QueryEscape(shownURL), key, "").wantParts(200, "code=hush")
 	}
+}
+
+func TestMaskedPathNamesTheURLThatIsShownSo(t *testing.T) {
+	t.Parallel()
+	s, key := startDev(t)
+	support, _ := s.keyWith(key, `{"scope":"support"}`)
+	const host, masked = "/v1/destinations/http:%2F%2F127.0.0.1:9999", "?path=/orders/x7Kq***1wAs"
+	s.sendOK(key, `{"target":"`+secretURL+`","delay_ms":3600000}`)
+	s.do("POST", host+"/pause?path=/orders/x7Kq9ZpL2mN4vB6cR8tY1wAs", key, "").want(200)
+	s.do("GET", host+masked, support, "").wantParts(200, `/orders/x7Kq***1wAs"`, `"paused":true`)
+	s.do("POST", host+"/pause"+masked+"/other", key, "").wantParts(400, "give the whole path")
+	s.do("POST", host+"/resume"+masked, key, "").wantParts(200, "x7Kq9ZpL2mN4vB6cR8tY1wAs", `"paused":false`)
 }
 
 func TestMaskedURLIsKeptIfWrittenBackAndOtherwiseRefused(t *testing.T) {

@@ -49,6 +49,9 @@ const maxURLsInText = 4
 
 var addressInText = regexp.MustCompile(`(?i)https?://[^\s"'<>\\]*[^\s"'<>\\.,;:)]`)
 
+// quotings are the ways in which a receiver repeats its URL: as it is, in a redirect's query, and in PHP's JSON.
+var quotings = []func(string) string{strings.Clone, url.QueryEscape, strings.NewReplacer("/", `\/`).Replace}
+
 // HideInText returns a text without the secrets of the URLs in it, and of source, which may be empty. It hides
 // them wherever they stand, because a receiver may quote only its path.
 func HideInText(text, source string) string {
@@ -58,9 +61,13 @@ func HideInText(text, source string) string {
 			if len(secret) < minSecretBytes {
 				name = address[strings.LastIndexAny(address[:start], "?&")+1 : start]
 			}
-			text = strings.ReplaceAll(text, name+secret, name+masked(secret))
-			if plain, err := url.PathUnescape(secret); err == nil {
-				text = strings.ReplaceAll(text, name+plain, name+masked(secret))
+			plain, err := url.PathUnescape(secret)
+			if err != nil {
+				plain = secret
+			}
+			for _, quote := range quotings {
+				shown := quote(name) + masked(secret)
+				text = strings.ReplaceAll(strings.ReplaceAll(text, quote(name+secret), shown), quote(name+plain), shown)
 			}
 		}
 	}

@@ -56,3 +56,13 @@ func TestSecretsInAText(t *testing.T) {
 	got := HideInText(`Cannot POST /hooks/x7Kq9ZpL2mN4vB6cR8tY1wAs?token=a; see https://b.example/Zx9kQ2mN4vB6cR8tY1wAs123, request 9ZpL2mN4vB6cR8tY1`, source)
 	must.Equal(t, "the text", got, `Cannot POST /hooks/x7Kq***1wAs?token=***; see https://b.example/Zx9k***s123, request 9ZpL2mN4vB6cR8tY1`)
 }
+
+func TestSecretsThatAReceiverHasEncoded(t *testing.T) {
+	const source = "https://example.com/a?code=hush&b=Ab3dx9Kq2%2FLm8Zp%2BVw1Yt6Rn0Hc"
+	for text, want := range map[string]string{
+		"/login?next=%2Fa%3Fcode%3Dhush%26b%3DAb3dx9Kq2%252FLm8Zp%252BVw1Yt6Rn0Hc": "/login?next=%2Fa%3Fcode%3D***%26b%3DAb3d***n0Hc",
+		`{"b":"Ab3dx9Kq2\/Lm8Zp+Vw1Yt6Rn0Hc"}`:                                     `{"b":"Ab3d***n0Hc"}`,
+	} {
+		must.Equal(t, text, HideInText(text, source), want)
+	}
+}

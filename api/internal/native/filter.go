@@ -20,6 +20,7 @@ import (
 	"github.com/harepost/harepost/engine/job"
 	"github.com/harepost/harepost/internal/phrase"
 	"github.com/harepost/harepost/internal/targeturl"
+	"github.com/harepost/harepost/internal/weburl"
 )
 
 // A filter selects the deliveries of a list or a bulk operation.
@@ -156,7 +157,9 @@ func (h *Handlers) resolve(c *web.Call, f *filter) (err error) {
 	if f.Payload != "" && c.Caller.NoPayloads {
 		return errNoPayloadFilter
 	}
-	f.account, f.HidesURLs = c.Account, c.Caller.HidesURLs() && f.TargetPrefix+f.TargetContains+f.Payload != ""
+	texts := f.TargetPrefix + " " + f.TargetContains
+	hasMask := strings.Count(texts, weburl.Masked) > strings.Count(texts, weburl.Masked+"@") // as in a colleague's link
+	f.account, f.HidesURLs = c.Account, hasMask || c.Caller.HidesURLs() && f.TargetPrefix+f.TargetContains+f.Payload != ""
 	if f.app != "" {
 		if f.account, f.App, err = h.findApp(c.Account, f.app); err != nil {
 			return err

@@ -96,7 +96,7 @@ func (r *changeRequest) readPrefixField(name []byte) (err error) {
 func (r *changeRequest) readChangedHeader(name []byte) error {
 	value, given, err := r.headerValue("headers", name)
 	switch removed := &r.change.RemoveHeaders; {
-	case err != nil:
+	case err != nil || jsondec.IsMark(string(name)):
 		return err
 	case given:
 		return r.addHeader("headers", alias(name), alias(value))

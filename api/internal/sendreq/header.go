@@ -89,7 +89,7 @@ func (r *Request) readHeaders() error {
 	field := r.path("headers")
 	return r.ReadObject(field, func(name []byte) error {
 		value, given, err := r.headerValue(field, name)
-		if err != nil || !given {
+		if err != nil || !given || jsondec.IsMark(string(name)) {
 			return err
 		}
 		return r.addHeader(field, alias(name), alias(value))

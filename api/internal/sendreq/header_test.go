@@ -137,6 +137,7 @@ func TestBodyGetsTheTypeOfJSONOrElseAWarning(t *testing.T) {
 		f(`"body":`+body, "", "without a Content-Type")
 	}
 	f(`"body":""`, "", "")
+	f(`"headers":{"$type":"System.Collections.Generic.Dictionary"}`, "", "")
 	f(`"body":"{}","headers":{"Content-Type":"text/plain"}`, "text/plain", "")
 	f(form+`"body":"a=1"`, "application/x-www-form-urlencoded", "")
 	mustRefuse(t, with(form+`"body":{"a":1}`), "body")

@@ -10,6 +10,7 @@ import (
 	"golang.org/x/net/http/httpguts"
 
 	"github.com/harepost/harepost/api/internal/fields"
+	"github.com/harepost/harepost/api/internal/jsondec"
 	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/api/internal/svix/rest"
@@ -133,6 +134,9 @@ func (change *headerChange) isEmpty() bool {
 func readHeaders(f fields.Field, partial bool) *headerChange {
 	change := &headerChange{partial: partial}
 	for name, field := range f.Object().All() {
+		if jsondec.IsMark(name) {
+			continue
+		}
 		if partial && !field.Given() {
 			change.removed = append(change.removed, pasted.Trim(name))
 			continue
