@@ -86,7 +86,7 @@ func TestEveryFieldOfAFilterIsKept(t *testing.T) {
 		if got.Read(&r); v.IsZero() || r.Err() != nil || len(r.Rest()) > 0 || got != j {
 			t.Errorf("%s: got %+v, %v", field.Name, got.Filter, r.Err())
 		}
-		if refused := b[0] > customerVersion; refused != (field.Name == "KeyID" || field.Name == "AsOf" || field.Name == "Payload") {
+		if refused := b[0] > customerVersion; refused != (field.Name == "KeyID" || field.Name == "AsOf" || field.Name == "Payload" || field.Name == "HidesURLs") {
 			t.Errorf("%s: release 0.3.0 refuses the job: %t", field.Name, refused)
 		}
 	}

@@ -25,6 +25,9 @@ func TestEveryFieldHasOneRowAndNarrowsTheFilter(t *testing.T) {
 			t.Errorf("%s has %d rows in All", field.Name, len(rows))
 		}
 		early, late := delivery.Delivery{Status: delivery.Delivered}, delivery.Delivery{Status: delivery.Delivered, CreatedAt: at}
+		if f.HidesURLs { // it changes how a text matches
+			f.TargetContains, early.Target, late.Target = "hush", "?token=hush1", "?token=hush1"
+		}
 		if f.Match(&early) && f.Match(&late) && field.Name != "Payload" { // a list applies that one, or fails
 			t.Errorf("Match ignores %s", field.Name)
 		}
