@@ -277,9 +277,10 @@ func (m *matrixRun) checkMarkers(r matrixRequest, response string) {
 		if marker.owner == m.home && (m.home != m.shop || marker.class == "names" && r.group == "session") {
 			continue // the caller's own data, or the name of the account that it has signed in to
 		}
+		isInURL := strings.HasSuffix(marker.place, " path") || marker.place == "a send's query"
 		if m.row.home == "operator" && slices.Contains(m.row.may, "inspect") && listOfAllAccounts.MatchString(r.target) &&
-			(marker.class == "app" || marker.class == "account") {
-			continue // it could name each account; these lists still show no payload or secret
+			(marker.class == "app" || marker.class == "account" || isInURL && slices.Contains(m.row.may, "manage")) {
+			continue // it could name each account; these lists still show no payload, and no secret but the URLs for the admin token
 		}
 		if slices.ContainsFunc(marker.spellings, func(s string) bool { return strings.Contains(response, s) }) {
 			class := m.classOf(marker)
