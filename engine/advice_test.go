@@ -88,7 +88,9 @@ func TestAdviceOfEveryFailureSelectsOnlyItsSubject(t *testing.T) {
 					}
 				}
 				all := strings.Join(texts, "\n")
-				if c.checkAdvice(all) == 0 && (bulkCommand.MatchString(all) || strings.Contains(all, "has failed")) {
+				// A delivery that blocks its order is named by its id. Its jitter decides whether a bulk command follows.
+				needsCommand := strings.Contains(all, "has failed") && !strings.Contains(all, "deliveries get hr_")
+				if c.checkAdvice(all) == 0 && (bulkCommand.MatchString(all) || needsCommand) {
 					c.t.Errorf("no command selects the failed deliveries:\n%s", all)
 				}
 			})

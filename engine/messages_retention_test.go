@@ -248,7 +248,7 @@ func TestQuotaFreesTheSpaceOfMessages(t *testing.T) {
 		down := s.addEndpoint(fanout.Endpoint{Target: failing})
 		pending := s.create("pending")
 		s.awaitStatus(pending, down, StatusRetrying)
-		s.changeEndpoint(down, func(ep *fanout.Endpoint) { ep.Channels = []string{"unused"} })
+		s.changeEndpoint(down, func(ep *fanout.Endpoint) { ep.Disabled = true })
 		s.addEndpoint(fanout.Endpoint{Target: healthy})
 		finished := s.create("finished")
 		for i := range 480 {

@@ -9,6 +9,7 @@ import (
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/internal/stored/protocol"
 	"github.com/harepost/harepost/engine/job"
 )
 
@@ -50,6 +51,9 @@ func (h *modelLog) amendOne(c *command.Amend, m *modelDelivery) (edited, moved b
 	}
 	if edited {
 		if m.amended.Edited = m.amended.Revision() + 1; rec.Target.URL != m.rec.Target.URL {
+			if h.protocol >= protocol.Release0_12 {
+				m.amended.RetargetedAt, m.amended.RetargetedAgain = c.At, m.amended.FirstURL != ""
+			}
 			m.amended.FirstURL = cmp.Or(m.amended.FirstURL, m.rec.Target.URL)
 		}
 		m.rec, m.updated = rec, c.At

@@ -469,7 +469,7 @@ func (h *modelLog) dump() string {
 			continue // readers cannot see a deleted account
 		}
 		w := delivery.Row{UpdatedAt: m.updated, Record: delivery.AppendRecord(nil, &m.rec), Count: len(m.attempts),
-			Replayed: m.replayed, Base: m.base, ReplayDue: m.replayDue, OrderNumber: m.number}
+			Replayed: m.replayed, Base: m.base, ReplayDue: m.replayDue, OrderNumber: m.number, Amended: m.amended}
 		for i := range m.attempts {
 			w.Attempts = delivery.AppendAttempt(w.Attempts, &m.attempts[i])
 		}
