@@ -98,6 +98,11 @@ func TestReplacementKeepsAProtectionOrIsRefused(t *testing.T) {
 	s.do("POST", typeImportPath, key, `{"spec":{"webhooks":{"beta":{"post":{"x-svix-feature-flags":[]}}}}}`).want(200)
 	s.do("GET", hidden, key, "").wantParts(200, `"featureFlags":null`)
 
+	for _, none := range []string{`"featureFlags":[]`, `"featureFlag":null`} { // the second is what a copy from another server has
+		s.do("PUT", hidden, key, `{"description":"","featureFlags":["a","b"]}`).want(200)
+		s.do("PUT", hidden, key, `{"description":"",`+none+`}`).wantParts(200, `"featureFlags":null`)
+	}
+
 	fromV2 := func(id string, headers ...string) *response {
 		return s.do("POST", "/v2/schedules/http://127.0.0.1:9999/", key, "private", append(headers, "Upstash-Cron: @yearly", "Upstash-Schedule-Id: "+id)...)
 	}

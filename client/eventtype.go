@@ -16,8 +16,8 @@ type EventType struct {
 	GroupName    string                     `json:"groupName,omitempty"`
 	Archived     bool                       `json:"archived"`
 	Deprecated   bool                       `json:"deprecated"`
-	Schemas      map[string]json.RawMessage `json:"schemas,omitzero"`       // JSON Schemas by version, such as "1"
-	FeatureFlags []string                   `json:"featureFlags,omitempty"` // see PortalOptions
+	Schemas      map[string]json.RawMessage `json:"schemas,omitzero"`      // JSON Schemas by version, such as "1"
+	FeatureFlags []string                   `json:"featureFlags,omitzero"` // see PortalOptions; nil keeps the stored flags
 }
 
 // PutEventType creates or replaces the event type with t's name.

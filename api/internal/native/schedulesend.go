@@ -46,7 +46,7 @@ func (h *Handlers) readScheduledSend(c *web.Call, q *scheduleRequest) (*engine.S
 	}
 	decoded, warnings := r.Detach()
 	if source.Sign && jsondec.ParseMembers(text)["sign"] == nil && !decoded.Sign {
-		return nil, problem.Missing("sign", "true or false, because the schedule's runs have been signed")
+		return nil, problem.Missing("sign", "true or false, because the schedule's runs have been signed; or delete the schedule first")
 	}
 	c.Attribute(&decoded)
 	warnOfWithholding(&decoded, &warnings)

@@ -46,5 +46,7 @@ type Headers struct {
 // An EventType is an event type with all fields that a copy keeps.
 type EventType struct {
 	client.EventType
-	FeatureFlag string `json:"featureFlag,omitempty"` // Svix's open source server lacks FeatureFlags
+
+	// Svix's open source server lacks FeatureFlags. A null here removes the flags of the type that a copy replaces.
+	FeatureFlag *string `json:"featureFlag"`
 }
