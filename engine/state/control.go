@@ -40,7 +40,7 @@ type Recount struct {
 	At     int64  // Unix milliseconds
 }
 
-// A RecountKind says what has happened to a delivery.
+// A RecountKind is the kind of change that a Recount reports.
 type RecountKind uint8
 
 // The kinds.

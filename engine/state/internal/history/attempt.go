@@ -37,7 +37,7 @@ const (
 	attemptHasRecord // from protocol.Release0_3 on; further fields belong in that record
 )
 
-// hasRecord reports whether Record is stored. That of a cancellation has no number.
+// hasRecord reports whether Record is stored. A cancellation's record has the number 0.
 func (at *Attempt) hasRecord() bool { return at.Record.Number != 0 || at.Record.Withheld }
 
 // CanceledMeanwhile is the warning of a failed attempt that was in flight when its delivery was canceled.
