@@ -247,7 +247,9 @@ func TestCountingReceiversDoesNotAllocate(t *testing.T) {
 			f.Count(entries)
 		}
 	}
-	newReceivers()
+	for range 100 { // after many drops, the map and the tree grow a last time; the map's hash decides when
+		newReceivers()
+	}
 	if n := testing.AllocsPerRun(20, newReceivers); n != 0 {
 		t.Errorf("200 new receivers in a full table allocate %g times", n)
 	}
