@@ -1,11 +1,10 @@
-# Build, test and benchmark targets. `make` alone lists them.
+# Build, test and benchmark targets. `make` alone lists the everyday ones.
 # Only Go and make are required. Other tools are pinned in tools/go.mod and built on first use.
 
 FUZZTIME   ?= 30s
 N          ?= 30
 COUNT      ?= 5
 STEPS      ?= 1000000
-DEAD       ?= 1000000
 PROFILES   ?= out/profiles
 BENCHFLAGS ?=
 TESTFLAGS  ?=
@@ -39,16 +38,19 @@ RACEFLAGS := -race -tags pebblegozstd
 RACETEST  := $(if $(HAVE_RACE),CGO_ENABLED=1 $(GOTEST) $(RACEFLAGS),$(GOTEST))
 
 .DEFAULT_GOAL := help
-.PHONY: demo-cluster dead-letters retention openapi-client api-docs help demo build test race lint fuzz crash torture model bench profile microbench microbench-smoke benchstat vuln clean no-race program test-long test-e2e format vet staticcheck signs cluster-torture cluster-catchup
+.PHONY: demo-cluster retention openapi-client api-docs help demo build test race lint fuzz crash torture model bench profile microbench microbench-smoke benchstat vuln clean no-race program test-long test-e2e format vet staticcheck signs cluster-torture cluster-catchup
 
 # A target is listed if its line ends with two number signs, one of these groups, a colon and a text.
-HELP_GROUPS := everyday checks clients generators campaigns benchmarks release
-help: ## everyday: list the targets
-	@for group in $(HELP_GROUPS); do \
+ALL_GROUPS := everyday checks clients generators campaigns benchmarks release
+GROUP      ?= everyday
+help:
+	$(if $(filter all $(ALL_GROUPS),$(GROUP)),,$(error GROUP=$(GROUP) is no group of targets: use all, or one of $(ALL_GROUPS)))
+	@for group in $(if $(filter all,$(GROUP)),$(ALL_GROUPS),$(GROUP)); do \
 		echo "$$group:"; \
 		awk -F " ## $$group: " '/^[a-z0-9-]+:/ && NF == 2 { sub(/:.*/, "", $$1); printf "  %-22s %s\n", $$1, $$2 }' $(MAKEFILE_LIST); \
 		echo; \
 	done
+	@echo "More targets: make GROUP=all, or one of: $(filter-out everyday,$(ALL_GROUPS))"
 	@echo "Variables: PKG=./wal  TESTFLAGS='-run Torn -v'  PGO=off (faster builds)  BENCHFLAGS='--rounds 5'"
 	@echo "A target's text names its other variables, with their defaults. docs/contributing/checks.md has more."
 
@@ -254,31 +256,9 @@ model: ## campaigns: check the scheduler and its wheel against their models for 
 delivery-model: program ## campaigns: play N=1000 random scripts of sends, messages and faults, and compare all views with a ledger
 	go test -count=1 -timeout 0 -v $(TESTFLAGS) ./test/model -rapid.checks=$(call GIVEN,N,1000)
 
-bench: build ## benchmarks: compare throughput with a log-only and a stateless forwarder; bin/harepost bench has more scenarios
+bench: build ## everyday: compare throughput with a log-only and a stateless forwarder; bin/harepost bench has more scenarios
 	@mkdir -p out
 	bin/harepost bench throughput --dir out $(BENCHFLAGS)
-
-dead-letters: build ## benchmarks: count, replay, stop and purge DEAD=1000000 dead letters, and measure the effect on new sends
-	@mkdir -p out
-	bin/harepost bench dead-letters --dir out --count $(DEAD) $(BENCHFLAGS)
-
-isolation: bench-black-holes bench-noisy-tenant bench-noisy-customer bench-outage bench-backlog bench-many-hosts ## benchmarks: run the six isolation and backlog benchmarks below
-
-BENCHFLAGS_black-holes := --restart
-BENCHFLAGS_noisy-customer := --separately
-.PHONY: isolation bench-black-holes bench-noisy-tenant bench-noisy-customer bench-outage bench-backlog bench-many-hosts bench-messages bench-saas bench-https-hosts
-bench-black-holes: build ## benchmarks: a healthy host among 999 that never respond, also after a kill, BENCHFLAGS='--healthy-rate 200'
-bench-noisy-tenant: build ## benchmarks: ten accounts beside one at a hundred times their rate, BENCHFLAGS='--rounds 1'
-bench-noisy-customer: build ## benchmarks: messages and reads beside an abusive portal token, BENCHFLAGS='--rounds 1 --growth 0'
-bench-outage: build ## benchmarks: a host fails and recovers with less capacity, BENCHFLAGS='--away 20s --excess slow'
-bench-backlog: build ## benchmarks: ten million pending: memory, restart, kill -9 in the drain, BENCHFLAGS='--count 1000000'
-bench-many-hosts: build ## benchmarks: 100,000 host names, BENCHFLAGS='--hosts 10000 --https'
-bench-messages: build ## benchmarks: messages with keys and event ids, BENCHFLAGS=--aged for a store of 90 days
-bench-saas: build ## benchmarks: the highest rate for 10,000 customers behind TLS, BENCHFLAGS='--rate 1000'
-bench-https-hosts: build ## benchmarks: CPU with 3,200 HTTPS hosts against one, BENCHFLAGS='--receivers closing'
-bench-black-holes bench-noisy-tenant bench-noisy-customer bench-outage bench-backlog bench-many-hosts bench-messages bench-saas bench-https-hosts:
-	@mkdir -p out
-	bin/harepost bench $(@:bench-%=%) --dir out --output out/$@.json --html out/$@.html $(BENCHFLAGS_$(@:bench-%=%)) $(BENCHFLAGS)
 
 retention: ## benchmarks: measure the time and disk writes of dropping N=1000000 finished deliveries
 	HAREPOST_RETAIN_N=$(if $(filter file,$(origin N)),1000000,$(N)) go test -count=1 -timeout 0 -v -run TestRetentionWritesNextToNothing ./engine/state

@@ -4,14 +4,18 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"net/netip"
 	"os"
 	"path/filepath"
 	"slices"
 	"time"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
+
 	"github.com/harepost/harepost/bench/internal/child"
 	"github.com/harepost/harepost/bench/internal/system"
+	"github.com/harepost/harepost/internal/osfile"
 )
 
 // AgedDays is the number of days that the messages of an aged store cover.
@@ -100,4 +104,21 @@ func startIdle(ctx context.Context, o Options, name, dir string) (*system.System
 		return nil, errors.Join(err, engine.Stop())
 	}
 	return engine, nil
+}
+
+// copyData copies a directory. Pebble's tables never change, so it links them where it can. The
+// other files are synced, so that the measured start does not wait for their writes.
+func copyData(from, to string) error {
+	return fs.WalkDir(os.DirFS(from), ".", func(name string, entry fs.DirEntry, err error) error {
+		source, target := filepath.Join(from, name), filepath.Join(to, name)
+		switch {
+		case err != nil:
+			return err
+		case entry.IsDir():
+			return os.MkdirAll(target, 0o700)
+		case filepath.Ext(name) == ".sst" && os.Link(source, target) == nil:
+			return nil
+		}
+		return vfs.Copy(osfile.FS, source, target)
+	})
 }

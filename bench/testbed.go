@@ -122,35 +122,22 @@ func (s *Testbed) Close() (err error) {
 // Restart stops or kills the engine and starts it on the same data. It returns when the old process
 // exited and when the new one was ready. Testbeds that share the engine see the new one.
 func (s *Testbed) Restart(ctx context.Context, kill bool) (ended, ready clock.Moment, err error) {
-	if err := s.stopEngine(kill); err != nil {
-		return 0, 0, err
-	}
-	ended = clock.Now()
-	if err := s.resumeEngine(ctx); err != nil {
-		return 0, 0, err
-	}
-	return ended, clock.Now(), nil
-}
-
-// stopEngine stops or kills the engine.
-func (s *Testbed) stopEngine(kill bool) error {
 	end := s.System.Stop
 	if kill {
 		end = s.System.Kill
 	}
 	s.System.Stop = func() error { return nil } // do not stop it twice
-	return end()
-}
-
-// resumeEngine starts the stopped engine on the same data.
-func (s *Testbed) resumeEngine(ctx context.Context) error {
+	if err := end(); err != nil {
+		return 0, 0, err
+	}
+	ended = clock.Now()
 	next, err := system.StartEngine(ctx, report.Engine, s.Options.Config(), 0, s.dir)
 	if err != nil {
-		return fmt.Errorf("restart: %w", err)
+		return 0, 0, fmt.Errorf("restart: %w", err)
 	}
 	next.Keys = s.System.Keys
 	*s.System = *next
-	return nil
+	return ended, clock.Now(), nil
 }
 
 // StartLoad starts a generator against the system, filling in the URL, keys, targets and run of o.

@@ -37,15 +37,14 @@ func TestReportsShowIntervalsFromSixRoundsOn(t *testing.T) {
 	for number := 1; number <= 6; number++ {
 		n, at := float64(number), Load{Axis: "connections", Value: 64}
 		r.Rounds = append(r.Rounds,
-			Round{System: Engine, Load: at, Number: number, Values: map[string]float64{DeliveredRate: 100 * n, CPU: n, StartTime: 2 * n}},
-			Round{System: Against, Load: at, Number: number, Values: map[string]float64{DeliveredRate: 100, CPU: 10, StartTime: 1}})
+			Round{System: Engine, Load: at, Number: number, Values: map[string]float64{DeliveredRate: 100 * n, CPU: n}},
+			Round{System: Against, Load: at, Number: number, Values: map[string]float64{DeliveredRate: 100, CPU: 10}})
 		ratios = append(ratios, 3*n)
 		r.Findings = []Finding{{Name: "a ratio", Value: 10, Interval: MedianInterval(ratios)}}
 		for _, write := range []func(io.Writer) error{r.WriteText, r.WriteHTML} {
 			check(write, number == 6, "confidence",
 				"delivered/s, engine / against, 64 connections: 3.50 (95 % confidence: 1.00 to 6.00)",
 				"CPU per delivery, engine / against, 64 connections: 0.350 (95 % confidence: 0.100 to 0.600)",
-				"ready after, engine / against, 64 connections: 7.00 (95 % confidence: 2.00 to 12.0)",
 				"(95 % confidence: 3.00 to 18.0)")
 		}
 		check(r.WriteJSON, number == 6, `"interval":{"low":1,"high":6}`, `"interval":{"low":3,"high":18}`)

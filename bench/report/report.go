@@ -197,7 +197,6 @@ const (
 	DeliveredRate    = "delivered_per_second" // arrived, after the warm-up
 	AttemptRate      = "attempts_per_second"  // seen by the receiver, including failures
 	DrainTime        = "drain_ms"             // last arrival after the end of the load
-	StartTime        = "start_ms"             // from starting the process until it is ready
 	CPU              = "cpu_us_per_delivery"  // used by the system until it is idle
 	GeneratorCPU     = "generator_cpu_us_per_send"
 	RSS              = "rss_bytes"
@@ -265,7 +264,6 @@ var Metrics = []Metric{
 	{HeapBytes, "Go heap", "B", Lower, false},
 	{DataBytes, "data on disk", "B", Lower, false},
 	{StoredBytes, "stored per delivery", "B", Lower, true},
-	{StartTime, "ready after", "ms", Lower, true},
 	{DrainTime, "drain", "ms", Lower, false},
 	{Accepted, "accepted", "", Neither, false},
 	{Refused, "refused", "", Neither, false},

@@ -91,7 +91,7 @@ var alwaysShown = map[string]bool{Lost: true, Duplicates: true}
 // textTitles selects the columns of the text report. The HTML and JSON reports have all measures.
 var textTitles = map[string]string{
 	DeliveredRate: "delivered/s", AcceptedRate: "accepted/s", CPU: "CPU/delivery", PeakRSS: "peak RSS", Lost: "lost",
-	FailedAtReceiver: "failed", StartTime: "ready after",
+	FailedAtReceiver: "failed",
 }
 
 // textTable returns the text table for rows. A terse table has a load column and no ranges.

@@ -73,7 +73,7 @@ func (h *HostileScripts) Execute(ctx context.Context, s *bench.Session) error {
 		at := report.Load{Axis: "messages", Value: h.Rate, Unit: "/s", Variant: name}
 		p := withMessages(traffic.plan(&h.Options, report.Engine, at, int(min(64, 4*h.Rate))), healthyCustomers)
 		if h.HealthyScripts {
-			p = withSetting(p, (*load.SvixAPI).SetScript, smallScript)
+			p = withSmallScript(p)
 		}
 		p.Companion = func(ctx context.Context, st *bench.Testbed) (bench.Companion, error) {
 			return newHostiles(ctx, st, h.Endpoints, hostileScripts[name])
@@ -168,4 +168,27 @@ func (h *hostiles) Stop() (r report.Round, err error) {
 	err = errors.Join(err, <-h.ended)
 	stopped := metrics[`harepost_transformations_total{result="over_limit"}`] + metrics[`harepost_transformations_total{result="failed"}`]
 	return report.Round{Values: map[string]float64{stoppedScripts: stopped, scriptBytes: float64(h.peakBytes)}}, err
+}
+
+// smallScript keeps the mark in front, where the receiver reads it.
+const smallScript = `w.payload = {mark: w.payload.mark, type: w.eventType, text: "Paid: " + w.payload.text}`
+
+// withSmallScript returns a plan of withMessages in which each application's endpoint has smallScript.
+func withSmallScript(p bench.Plan) bench.Plan {
+	create := p.Setup
+	p.Setup = func(ctx context.Context, st *bench.Testbed) error {
+		api, err := load.NewSvixAPI(st.System.URL, st.System.Keys[0], "")
+		if err != nil {
+			return err
+		}
+		defer api.Close()
+		if err := create(ctx, st); err != nil {
+			return err
+		}
+		_, err = load.ForEach(ctx, 0, p.Generator.Applications, func(ctx context.Context, i int) error {
+			return api.SetScript(ctx, load.ApplicationUID(i), smallScript)
+		})
+		return err
+	}
+	return p
 }

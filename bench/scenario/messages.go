@@ -188,3 +188,13 @@ func (m *Messages) compareAged(ctx context.Context, s *bench.Session, plans []be
 	addCostRatios(s, plans, agedVariant, "aged store against new")
 	return nil
 }
+
+// withMessages returns p with messages instead of sends. Each application has an endpoint for each
+// of the receiver's targets.
+func withMessages(p bench.Plan, applications int) bench.Plan {
+	p.Generator.Applications, p.Receiver.FanOut = applications, true
+	p.Setup = func(ctx context.Context, st *bench.Testbed) error {
+		return load.CreateApplications(ctx, st.System.URL, st.System.Keys[0], applications, st.Targets)
+	}
+	return p
+}

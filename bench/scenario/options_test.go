@@ -53,7 +53,7 @@ func TestScenariosRejectInvalidOptions(t *testing.T) {
 	check(&Latency{Options: smallOptions(t), Shares: []float64{0}}, "shares")
 	check(&Latency{Options: smallOptions(t), Saturation: -1}, "saturation")
 	check(&Payload{Options: smallOptions(t), Sizes: []int{1 << 20}}, "size")
-	check(&Restart{Options: bench.Options{Systems: []string{report.Forwarder}}}, `cannot measure the system "forwarder"`)
+	check(&Tracing{Options: bench.Options{Systems: []string{report.Forwarder}}}, `cannot measure the system "forwarder"`)
 	check(&DeadLetters{Options: smallOptions(t), Count: -5}, "--count is -5")
 }
 
@@ -99,25 +99,13 @@ func TestFaultScenariosRejectInvalidOptions(t *testing.T) {
 	check(&Soak{Rate: -1}, "rate")
 }
 
-func TestStoreSizeRejectsInvalidOptions(t *testing.T) {
-	check := func(z *StoreSize, want string) {
-		t.Helper()
-		if err := bench.Prepare(z); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%v, want an error with %q", err, want)
-		}
-	}
-	check(&StoreSize{Options: smallOptions(t), Count: 10}, "--count is 10")
-	check(&StoreSize{Options: smallOptions(t), Connections: -1}, "connections")
-	check(&StoreSize{Options: bench.Options{URL: "http://127.0.0.1:1"}}, "starts itself")
-}
-
 // Prepare panics on a malformed tag, and rejects a default that is outside its range.
 func TestEveryScenarioHasValidDefaults(t *testing.T) {
 	for _, quick := range []bool{false, true} {
 		for _, s := range []bench.Scenario{
 			&Throughput{}, &Batch{}, &Latency{}, &Payload{}, &DeadLetters{}, &RetryStorm{}, &BlackHoles{},
-			&NoisyTenant{}, &ManyHosts{}, &Outage{}, &Backlog{}, &Soak{}, &StoreSize{}, &Cluster{},
-			&FanOut{}, &Applications{}, &Restart{}, &NoisyCustomer{}, &HTTPSHosts{}, &SaaS{},
+			&NoisyTenant{}, &ManyHosts{}, &Outage{}, &Backlog{}, &Soak{}, &Cluster{},
+			&Applications{}, &NoisyCustomer{}, &HTTPSHosts{}, &SaaS{},
 		} {
 			s.Common().Quick = quick
 			if err := bench.Prepare(s); err != nil {

@@ -42,21 +42,16 @@ type benchCmd struct {
 	Compare      benchCompareCmd                         `cmd:"" help:"Show the significant changes between two reports."`
 
 	Messages       benchAgainstCmd[scenario.Messages]        `cmd:"" brief:"" help:"Measure messages with idempotency keys and event ids to a thousand applications."`
-	Publish        benchScenarioCmd[scenario.Publish]        `cmd:"" brief:"" help:"Compare QStash's publish under /v2 with signed sends."`
 	Outbox         benchScenarioCmd[scenario.Outbox]         `cmd:"" brief:"" help:"Compare the drain of a PostgreSQL outbox with batches, and measure the time from commit to arrival."`
-	FanOut         benchScenarioCmd[scenario.FanOut]         `cmd:"" brief:"" help:"Compare one message to ten endpoints with ten single sends."`
 	DeadLetters    benchDeadLettersCmd                       `cmd:"" brief:"" help:"Count, replay and purge a million dead letters, and measure the effect on fresh sends."`
 	RetryStorm     benchScenarioCmd[scenario.RetryStorm]     `cmd:"" brief:"" help:"Measure how retries affect a failing receiver and healthy traffic."`
 	BlackHoles     benchScenarioCmd[scenario.BlackHoles]     `cmd:"" brief:"" help:"Measure a healthy destination while other hosts accept connections and never respond."`
 	NoisyTenant    benchScenarioCmd[scenario.NoisyTenant]    `cmd:"" brief:"" help:"Measure quiet accounts while another account floods the server."`
 	NoisyCustomer  benchAgainstCmd[scenario.NoisyCustomer]   `cmd:"" brief:"" help:"Measure messages and customers' reads while one portal token makes its most expensive requests."`
 	Tracing        benchAgainstCmd[scenario.Tracing]         `cmd:"" brief:"" help:"Compare sends without tracing and with 1% sampled."`
-	Handling       benchAgainstCmd[scenario.Handling]        `cmd:"" brief:"" help:"Compare plain endpoints with those that have a filter or a script."`
 	HostileScripts benchScenarioCmd[scenario.HostileScripts] `cmd:"" brief:"" help:"Measure healthy endpoints beside twenty whose scripts exhaust their limits."`
 	ManyHosts      benchScenarioCmd[scenario.ManyHosts]      `cmd:"" brief:"" help:"Measure deliveries to a hundred thousand destinations."`
 	HTTPSHosts     benchAgainstCmd[scenario.HTTPSHosts]      `cmd:"" name:"https-hosts" brief:"" help:"Compare thousands of HTTPS hosts that each get few webhooks with one warm host."`
-	Restart        benchAgainstCmd[scenario.Restart]         `cmd:"" brief:"" help:"Measure repeated starts on one large backlog, after a stop and after a kill."`
-	StoreSize      benchScenarioCmd[scenario.StoreSize]      `cmd:"" brief:"" help:"Compare a store of ten million finished deliveries with an empty one."`
 	Stages         benchStagesCmd                            `cmd:"" brief:"" help:"Break CPU profiles down by the stages of a delivery."`
 
 	Child     benchChildCmd     `cmd:"" hidden:"" help:"Run a child process of a benchmark."`

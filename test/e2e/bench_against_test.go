@@ -72,19 +72,6 @@ func TestBenchAgainstRejectsInvalidPrograms(t *testing.T) {
 	check(harnesstest.Program(t), "the running program itself")
 }
 
-func TestReleaseCheckBenchRestartStartsBothBuildsOnTheBacklog(t *testing.T) {
-	t.Parallel()
-	r, _ := runQuickScenario(t, "restart", "--against", copyOfProgram(t), "--count=2000", "--destinations=20", "--drain=1ms")
-	for _, round := range wantRounds(t, r, 4) {
-		if round.Values[report.StartTime] <= 0 || round.Values[report.Pending] == 0 {
-			t.Errorf("%s, %s: %v, want a start time and pending deliveries", round.System, round.Load, round.Values)
-		}
-	}
-	if ratios := r.Ratios(); len(ratios) != 2 || ratios[0].Metric != report.StartTime {
-		t.Errorf("ratios %+v, want the start times after a stop and after a kill", ratios)
-	}
-}
-
 // copyOfProgram returns the path of a copy of harepost, which stands in for another build.
 func copyOfProgram(t *testing.T) string {
 	t.Helper()

@@ -37,6 +37,7 @@ func cpuOf(pid string) (used time.Duration) {
 }
 
 // A costCase is one way to use the server. Its body has the verbs of the receiver's URL and of a payload.
+// In its path, URL stands for the receiver's.
 type costCase struct {
 	name, path, body string
 	attempts         int // that one request causes
@@ -87,6 +88,7 @@ func costCases() []costCase {
 		{"signed send", "/v1/send", send + "}", 1, nil},
 		{"batch of 20", "/v1/send/batch", "[" + strings.Repeat(send+"},", 19) + send + "}]", 20, nil},
 		{"one ordering key", "/v1/send", send + `,"ordering_key":"k"}`, 1, nil},
+		{"publish", "/v2/publish/URL", "%[2]s", 1, nil},
 		{"refusal", "/v1/send", send + `,"unknown":1}`, 0, nil},
 		{"25 failed attempts", "/v1/send", strings.Replace(send, "%[1]q", `"%[1]s/down"`, 1) + `,"delivery":{"backoff":"fixed","base_delay_ms":100}}`, 25, nil},
 		{"message", messages, message, 1, withEndpoints(1, none)},
@@ -123,6 +125,7 @@ func (k *costCase) measure(b *testing.B, payloadBytes int) time.Duration {
 	if k.setUp != nil {
 		k.setUp(b, c, receiver.URL)
 	}
+	url := w.server.URL + strings.Replace(k.path, "URL", receiver.URL, 1)
 	random, each := rand.New(rand.NewPCG(1, 2)), max(k.attempts, 1)
 	play := func(requests int) {
 		wave := min(max(width/each, 1), requests)
@@ -134,7 +137,7 @@ func (k *costCase) measure(b *testing.B, payloadBytes int) time.Duration {
 			for range wave {
 				body := fmt.Sprintf(k.body, receiver.URL, orderPayload(random, payloadBytes))
 				senders.Go(func() {
-					resp, text, err := exchange(b.Context(), w.client, "POST", w.server.URL+k.path, c.key, body, jsonContent)
+					resp, text, err := exchange(b.Context(), w.client, "POST", url, c.key, body, jsonContent)
 					if err != nil || (resp.StatusCode < 300) != (k.attempts > 0) {
 						b.Errorf("%s: %v", text, err)
 					}

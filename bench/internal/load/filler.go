@@ -156,17 +156,9 @@ func (f *Filler) accept(sequence uint32) {
 	}
 }
 
-// Halfway returns when half of the sends had been accepted. Fill must have succeeded.
-func (f *Filler) Halfway() time.Time { return f.tenths[5] }
-
 // TenthRate returns the sends per second of tenth i, from 0. Fill must have succeeded.
 func (f *Filler) TenthRate(i int) float64 {
 	return float64(f.count/10) / max(f.tenths[i+1].Sub(f.tenths[i]), time.Microsecond).Seconds()
-}
-
-// Progress returns the counts so far.
-func (f *Filler) Progress() Progress {
-	return Progress{At: clock.Now(), Attempted: uint64(f.count), Accepted: f.accepted.Load(), Refused: f.refused.Load()}
 }
 
 // Result returns the totals after fill has returned. Latencies are per batch.

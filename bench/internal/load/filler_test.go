@@ -86,8 +86,8 @@ func TestFillerHonoursRetryAfter(t *testing.T) {
 			}
 		}
 		g := f.Result()
-		if g.Accepted != count || g.Refused != count+count/10 || f.Halfway().Sub(began) != 3*time.Second {
-			t.Errorf("%d accepted and %d refused, want %d and %d; half of them at %v", g.Accepted, g.Refused, count, count+count/10, f.Halfway())
+		if g.Accepted != count || g.Refused != count+count/10 || f.tenths[5].Sub(began) != 3*time.Second {
+			t.Errorf("%d accepted and %d refused, want %d and %d; half of them at %v", g.Accepted, g.Refused, count, count+count/10, f.tenths[5])
 		}
 		if missing := g.AcceptedMarks.CountMissing(nil); missing != count {
 			t.Errorf("%d marks of %d", missing, count)

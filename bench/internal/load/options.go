@@ -43,8 +43,6 @@ type Options struct {
 	Delivery string `json:"delivery,omitempty"`
 	// Sign requests signatures for every send. Messages are always signed.
 	Sign bool `json:"sign,omitempty"`
-	// Publish replaces sends with messages of QStash's API, which have only a target and a payload.
-	Publish bool `json:"publish,omitempty"`
 	// Idempotent gives every send a random idempotency key, as Repeat does. Messages always have one.
 	Idempotent bool `json:"idempotent,omitempty"`
 	// Traceparents gives every single send a traceparent header.

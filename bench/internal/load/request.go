@@ -61,20 +61,12 @@ func newRequestWriter(o Options) (*requestWriter, error) {
 	if o.Batch > 0 {
 		path = "/v1/send/batch"
 	}
-	paths, keys := []string{path}, o.Keys
-	if o.Publish {
-		paths = nil
-		for _, t := range o.Targets {
-			paths = append(paths, "/v2/publish/"+t)
-		}
-	}
+	keys := o.Keys
 	if len(keys) == 0 {
 		keys = []string{""}
 	}
-	for _, path := range paths {
-		for _, key := range keys {
-			w.heads = append(w.heads, requestHead(path, u.Host, key))
-		}
+	for _, key := range keys {
+		w.heads = append(w.heads, requestHead(path, u.Host, key))
 	}
 	for _, h := range w.heads {
 		if len(h) > headerSpace-maxVariableHeaderBytes {
@@ -104,9 +96,6 @@ func (w *requestWriter) write(b []byte, first uint32, count int, due clock.Momen
 	switch {
 	case w.options.Direct:
 		payload = w.options.Payload.of(first)
-		b = mark.AppendPayload(b, payload, m)
-	case w.options.Publish:
-		head, payload = w.heads[int(first)%len(w.heads)], w.options.Payload.of(first)
 		b = mark.AppendPayload(b, payload, m)
 	case w.signed != nil:
 		number := first % signedPayloads

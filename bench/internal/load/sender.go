@@ -281,7 +281,7 @@ func (s *sender) exchange(ctx context.Context, due clock.Moment) (response, erro
 func (s *sender) count(a response) (accepted int) {
 	each := s.gen.sendsFrom(s.first)
 	o := &s.gen.options
-	taken := a.status == http.StatusAccepted || (o.Direct || o.Publish || len(o.Inboxes) > 0) && a.status == http.StatusOK
+	taken := a.status == http.StatusAccepted || (o.Direct || len(o.Inboxes) > 0) && a.status == http.StatusOK
 	switch {
 	case taken && s.gen.options.Batch > 0:
 		return s.countBatch(a)

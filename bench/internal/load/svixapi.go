@@ -97,11 +97,6 @@ func (a *SvixAPI) createEndpoint(ctx context.Context, app string, index int, tar
 	return a.call(ctx, fasthttp.MethodPut, fmt.Sprintf("%s/e%d", path, index), approved, fasthttp.StatusOK, fasthttp.StatusCreated)
 }
 
-// SetFilter gives an application's first endpoint a filter, which only Harepost has.
-func (a *SvixAPI) SetFilter(ctx context.Context, uid, filter string) error {
-	return a.call(ctx, fasthttp.MethodPut, "/api/v1/app/"+uid+"/endpoint/e0/filter", []byte(`{"filter":`+filter+`}`), fasthttp.StatusNoContent)
-}
-
 // SetScript gives an application's first endpoint a handler with these statements, which may change w.
 func (a *SvixAPI) SetScript(ctx context.Context, uid, statements string) error {
 	body := fmt.Appendf(nil, `{"enabled":true,"code":%q}`, "function handler(w) { "+statements+"; return w }")

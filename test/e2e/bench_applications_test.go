@@ -6,16 +6,6 @@ import (
 	"github.com/harepost/harepost/bench/report"
 )
 
-func TestReleaseCheckBenchFanOutAccountsForEveryDelivery(t *testing.T) {
-	t.Parallel()
-	r, _ := runQuickScenario(t, "fan-out", "--warmup=100ms", "--duration=1s", "--connections=2", "--endpoints=7")
-	rounds := wantRounds(t, r, 2)
-	allArrived(t, rounds...)
-	if v := rounds[0].Values; rounds[0].System != "messages" || int(v[report.Arrived])%7 != 0 || v[report.Duplicates] > 0 {
-		t.Errorf("%s: %v, want 7 distinct deliveries for each message", rounds[0].System, v)
-	}
-}
-
 func TestReleaseCheckBenchApplicationsDeliversAfterRestart(t *testing.T) {
 	t.Parallel()
 	r, numbers := runQuickScenario(t, "applications", "--warmup=100ms", "--duration=900ms", "--count=200", "--rate=50")
