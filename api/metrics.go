@@ -14,6 +14,7 @@ import (
 	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/internal/apicall"
 	"github.com/harepost/harepost/internal/metricdoc"
+	"github.com/harepost/harepost/internal/phrase"
 )
 
 // codes lists the status codes of the API. Any other is counted as "other", which bounds the number
@@ -70,15 +71,15 @@ func (m *apiMetrics) addRoute(r *web.Resource) *routeMetrics {
 
 func (m *apiMetrics) newRoute(path string, codes []int) *routeMetrics {
 	rm := &routeMetrics{}
-	other := m.set.NewCounter(fmt.Sprintf("harepost_api_requests_total{route=%s,code=\"other\"}", metricdoc.Label(path)))
+	other := m.set.NewCounter(fmt.Sprintf("harepost_api_requests_total{route=%s,code=\"other\"}", phrase.MetricLabel(path)))
 	for i := range rm.codes {
 		rm.codes[i] = other
 	}
 	for _, code := range codes {
-		name := fmt.Sprintf("harepost_api_requests_total{route=%s,code=\"%d\"}", metricdoc.Label(path), code)
+		name := fmt.Sprintf("harepost_api_requests_total{route=%s,code=\"%d\"}", phrase.MetricLabel(path), code)
 		rm.codes[code] = m.set.NewCounter(name)
 	}
-	name := fmt.Sprintf("harepost_api_request_duration_seconds{route=%s}", metricdoc.Label(path))
+	name := fmt.Sprintf("harepost_api_request_duration_seconds{route=%s}", phrase.MetricLabel(path))
 	rm.latency = sync.OnceValue(func() *metrics.PrometheusHistogram { return m.set.NewPrometheusHistogramExt(name, latencyBounds) })
 	return rm
 }

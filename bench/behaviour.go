@@ -5,9 +5,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/harepost/harepost/bench/internal/clock"
 	"github.com/harepost/harepost/bench/internal/forwarder"
 	"github.com/harepost/harepost/bench/report"
+	"github.com/harepost/harepost/internal/wake"
 )
 
 // The server's defaults. With --receiver-behaviour the baselines get them too, so that they compare fairly.
@@ -61,7 +61,7 @@ func (b *Measurement) boundBacklog(ctx context.Context) {
 	const interval, decay = 10 * time.Millisecond, 0.96
 	var reached uint64
 	var recent float64
-	for clock.Sleep(ctx, interval) == nil {
+	for wake.After(ctx, interval) == nil {
 		c, err := b.Testbed.Counts()
 		if err != nil {
 			return // the round's next snapshot returns the error
@@ -81,7 +81,7 @@ func (b *Measurement) watchLimit(ctx context.Context) float64 {
 	}
 	defer api.Close()
 	var asked, limited float64
-	for ; clock.Sleep(ctx, sampleEvery/2) == nil; asked++ {
+	for ; wake.After(ctx, sampleEvery/2) == nil; asked++ {
 		within, cancel := context.WithTimeout(ctx, time.Second)
 		if api.IsAtLimit(within, b.Testbed.Targets[0]) {
 			limited++

@@ -9,6 +9,7 @@ import (
 	"github.com/harepost/harepost/bench/internal/load"
 	"github.com/harepost/harepost/bench/internal/target"
 	"github.com/harepost/harepost/bench/report"
+	"github.com/harepost/harepost/internal/wake"
 )
 
 // Drain waits until isDone accepts the receiver's counters, or they have not advanced for DrainWait.
@@ -25,7 +26,7 @@ func (s *Testbed) Drain(ctx context.Context, isDone func(target.Counters) (bool,
 		if done, err := isDone(c); done || err != nil || c.At.Sub(advanced.At) >= s.Options.DrainWait {
 			return err
 		}
-		if err := clock.Sleep(ctx, 20*time.Millisecond); err != nil {
+		if err := wake.After(ctx, 20*time.Millisecond); err != nil {
 			return err
 		}
 	}

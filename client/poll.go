@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/harepost/harepost/internal/apicall"
+	"github.com/harepost/harepost/internal/wake"
 )
 
 // The polling interval grows, because most waits end within a second and some take hours.
@@ -25,7 +25,7 @@ func poll[T any](ctx context.Context, seen T, fetch func(context.Context) (T, er
 		if ended(seen) {
 			return seen, nil
 		}
-		if !apicall.Wait(ctx, max(pause, retryAfter)) {
+		if wake.After(ctx, max(pause, retryAfter)) != nil {
 			return seen, ctx.Err()
 		}
 		latest, err := fetch(ctx)

@@ -57,7 +57,7 @@ func TestEveryPrefixOfLogHasChangeAndEntryOrNeither(t *testing.T) {
 	}
 	existed, deleted := false, false
 	logged(t, e, func(index uint64, _ command.Kind, cmd []byte) {
-		succeeds(t)(st.Apply([]state.Entry{{Index: index, Command: bytes.Clone(cmd)}}, nil))
+		succeeds(t)(st.Apply([]state.Entry{{Index: index, Command: bytes.Clone(cmd)}}))
 		dir := st.Directory()
 		existed = existed || dir.Has(a)
 		deleted = existed && !dir.Has(a)

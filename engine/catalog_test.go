@@ -326,7 +326,7 @@ func TestRepairRecordsAfterAnyLostEntry(t *testing.T) {
 		}
 		for i, cmd := range commands {
 			if i != lost {
-				succeeds(t)(st.Apply([]state.Entry{{Index: uint64(i + 1), Command: cmd}}, nil))
+				succeeds(t)(st.Apply([]state.Entry{{Index: uint64(i + 1), Command: cmd}}))
 			}
 		}
 		endpoints := func() (n int) {

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"runtime"
+	"strings"
 
 	"github.com/harepost/harepost/engine/internal/operations/receivers"
 	"github.com/harepost/harepost/internal/condition"
@@ -22,7 +24,6 @@ func (e *Engine) newBoard() *condition.Board {
 	// The node.
 	b.Register("node", condition.Node, e.reportNode)
 	b.Register("panics", condition.Node, b.ReportPanics)
-	b.Register("scripts", condition.Node, e.attempts.Scripts.Pool.Report)
 	b.Register("lineage", condition.Portals, e.lineages.Report)
 
 	// Destinations, queues and schedules.
@@ -72,7 +73,7 @@ func (e *Engine) writeConditionMetrics(out io.Writer) {
 	receivers.WriteCertificateMetrics(out, watched, e.core.Now())
 }
 
-// reportNode reports the trouble of this node's storage, keys, clock and network.
+// reportNode reports the trouble of this node's storage, keys, scripts, clock and network.
 func (e *Engine) reportNode(s *condition.Survey) error {
 	server := condition.Subject{Type: condition.OfServer}
 	add := func(kind *condition.Kind, count int, command, format string, args ...any) {
@@ -90,6 +91,10 @@ func (e *Engine) reportNode(s *condition.Survey) error {
 	}
 	if e.Locked() {
 		add(condition.KeysMissing, 1, "", "The node lacks keys of the encrypted data, so it exits if it is elected.")
+	}
+	if missing := e.attempts.Scripts.Pool.MissingBarriers(); len(missing) > 0 {
+		add(condition.ScriptsUnconfined, 1, "", "Processes for scripts run without %s: this %s/%s system does not allow it.",
+			strings.Join(missing, ", and without "), runtime.GOOS, runtime.GOARCH)
 	}
 	if leap := e.ClockLeap(); e.core.Clock.MayHaveBeenOff() {
 		add(condition.ClockDoubted, 1, "", "The server was off for %s, or its clock is wrong. It deletes nothing by the new time for an hour.", phrase.Duration(leap))

@@ -119,7 +119,7 @@ func (e *Engine) replay(log Log) error {
 		if len(batch) == 0 {
 			return nil
 		}
-		if err := st.Apply(batch, nil); err != nil {
+		if err := st.Apply(batch); err != nil {
 			return err
 		}
 		e.countEntries(batch)

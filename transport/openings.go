@@ -5,7 +5,7 @@ import (
 	"io"
 	"sync/atomic"
 
-	"github.com/harepost/harepost/internal/metricdoc"
+	"github.com/harepost/harepost/internal/phrase"
 )
 
 // A reason is why a destination has no idle connection: what became of its last one.
@@ -43,6 +43,6 @@ func (t *Transport) WriteMetrics(w io.Writer) {
 	fmt.Fprintf(w, "harepost_target_connections %d\n", max(t.pool.open.Load(), 0))
 	fmt.Fprintf(w, "harepost_target_connections_idle %d\n", t.pool.idle.Load())
 	for why, label := range reasonLabels {
-		fmt.Fprintf(w, "harepost_target_connections_opened_total{reason=%s} %d\n", metricdoc.Label(label), t.pool.openings.counts[why].Load())
+		fmt.Fprintf(w, "harepost_target_connections_opened_total{reason=%s} %d\n", phrase.MetricLabel(label), t.pool.openings.counts[why].Load())
 	}
 }

@@ -6,6 +6,8 @@ import (
 	"io"
 	"slices"
 	"strings"
+
+	"github.com/harepost/harepost/internal/phrase"
 )
 
 // WriteJSON writes the whole comparison as JSON, including unchanged values.
@@ -31,7 +33,7 @@ func (c Comparison) WriteText(w io.Writer) error {
 	writeChanges(&b, "relative to the baselines of the same run", c.Ratios)
 	writeChanges(&b, "absolute values, which drift with the machine", c.Values)
 	fmt.Fprintf(&b, "\nAmong %s tested, expect up to %.1f false positives.\n",
-		plural(judged(c.Ratios)+judged(c.Values), "number"), c.ByChance)
+		phrase.Plural(judged(c.Ratios)+judged(c.Values), "number", "numbers"), c.ByChance)
 	if len(c.Findings) > 0 {
 		b.WriteString("\nfindings (single values, not tested)\n")
 		for _, f := range c.Findings {

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/harepost/harepost/internal/phrase"
 	"github.com/harepost/harepost/test/must"
 )
 
@@ -17,7 +18,7 @@ func TestIntervalOfMedianHasRanksOfSignTest(t *testing.T) {
 		for i := range n {
 			values = append(values, float64(n-i))
 		}
-		must.Equal(t, plural(n, "value"), MedianInterval(values), want)
+		must.Equal(t, phrase.Plural(n, "value", "values"), MedianInterval(values), want)
 	}
 }
 

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/harepost/harepost/internal/phrase"
 )
 
 // manyLoads is the number of loads from which one table replaces the tables per load.
@@ -76,7 +78,7 @@ func (r *Report) facts() []fact {
 	if c := r.Ceiling; c != nil {
 		text := "at most " + quantity(c.RequestsPerSecond, "/s") + " to a trivial server"
 		if c.Connections > 0 {
-			text += fmt.Sprintf(" over %s", plural(c.Connections, "connection"))
+			text += fmt.Sprintf(" over %s", phrase.Plural(c.Connections, "connection", "connections"))
 		}
 		if c.CPUSecondsPerMillion > 0 {
 			text += ", " + quantity(c.CPUSecondsPerMillion, "µs") + " of CPU each"
@@ -130,7 +132,7 @@ func (m Machine) String() string {
 		memory = quantity(float64(m.MemoryBytes), "B")
 	}
 	text := fmt.Sprintf("%s, %s, %s, %s, data on %s (%s), load average before %s",
-		cmp.Or(m.CPU, "unknown CPU"), plural(m.CPUs, "CPU"), memory, cmp.Or(m.Kernel, "unknown kernel"),
+		cmp.Or(m.CPU, "unknown CPU"), phrase.Plural(m.CPUs, "CPU", "CPUs"), memory, cmp.Or(m.Kernel, "unknown kernel"),
 		cmp.Or(m.Filesystem, "unknown filesystem"), cmp.Or(m.Disk, "unknown disk"), cmp.Or(m.LoadAverage, "unknown"))
 	switch m.LoadPolicy {
 	case "":
@@ -167,7 +169,7 @@ func (r *Report) writeTables(b *strings.Builder) {
 		}
 	}
 	if len(loads) >= manyLoads {
-		fmt.Fprintf(b, "\n%s; medians\n", plural(len(loads), "load"))
+		fmt.Fprintf(b, "\n%s; medians\n", phrase.Plural(len(loads), "load", "loads"))
 		r.textTable(all, true).write(b)
 	}
 	for _, name := range r.latencyNames() {

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+
+	"github.com/harepost/harepost/internal/phrase"
 )
 
 // maxPoints bounds the points of a line. It is slightly more than a plot can resolve.
@@ -75,7 +77,7 @@ func (r *Report) timelinePlot(title string, m Metric, load Load) (plot, bool) {
 	clock := clockScale(times)
 	p.X = elapsed(times, clock, xFrom, xTo)
 	p.draw(all)
-	p.Description = fmt.Sprintf("Line chart of %s over time, %s for %s. ", m.Title, plural(len(all), "line"), load)
+	p.Description = fmt.Sprintf("Line chart of %s over time, %s for %s. ", m.Title, phrase.Plural(len(all), "line", "lines"), load)
 	p.Table = timelineSheet(title, r.Rounds, m, load, s)
 	for _, row := range p.Table.Rows {
 		p.Description += fmt.Sprintf("%s: minimum %s, median %s, maximum %s. ", row[0], row[1], row[2], row[3])

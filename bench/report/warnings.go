@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+
+	"github.com/harepost/harepost/internal/phrase"
 )
 
 const (
@@ -55,7 +57,7 @@ func (r *Report) Warnings() []string {
 	if r.Quick {
 		out = append(out, "--quick is a smoke test: run without it for reliable figures")
 	} else if n := r.fewestRounds(); n > 0 && n < fewRounds {
-		out = append(out, fmt.Sprintf("only %s of some systems: use --rounds 3 or more to estimate the noise", plural(n, "round")))
+		out = append(out, fmt.Sprintf("only %s of some systems: use --rounds 3 or more to estimate the noise", phrase.Plural(n, "round", "rounds")))
 	}
 	return out
 }
@@ -143,7 +145,7 @@ func (r *Report) remarks() []string {
 		}
 	}
 	if count > maxRemarks {
-		out = append(out, fmt.Sprintf("and %s more", plural(count-maxRemarks, "round")))
+		out = append(out, fmt.Sprintf("and %s more", phrase.Plural(count-maxRemarks, "round", "rounds")))
 	}
 	return out
 }
@@ -197,11 +199,4 @@ func (r *Report) fewestRounds() int {
 		}
 	}
 	return fewest
-}
-
-func plural(n int, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	return group(strconv.Itoa(n)) + " " + noun + "s"
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/harepost/harepost/bench/internal/system"
 	"github.com/harepost/harepost/bench/internal/target"
 	"github.com/harepost/harepost/bench/report"
+	"github.com/harepost/harepost/internal/wake"
 )
 
 // Backlog queues millions of deliveries for dead and slow hosts, restarts the engine and brings the
@@ -155,7 +156,7 @@ func (p *backlogRound) fill(ctx context.Context) error {
 
 // settled records the RSS after a pause without sends.
 func (p *backlogRound) settled(ctx context.Context) error {
-	if err := clock.Sleep(ctx, p.SettleWait); err != nil {
+	if err := wake.After(ctx, p.SettleWait); err != nil {
 		return err
 	}
 	l, err := p.snapshot(ctx)

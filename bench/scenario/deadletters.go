@@ -20,6 +20,7 @@ import (
 	"github.com/harepost/harepost/bench/internal/system"
 	"github.com/harepost/harepost/bench/report"
 	"github.com/harepost/harepost/client"
+	"github.com/harepost/harepost/internal/wake"
 )
 
 // DeadLetters creates dead letters, counts them, replays half, cancels the replay and purges the
@@ -139,7 +140,7 @@ func (a *deadLetterRun) runPhases(ctx context.Context) error {
 		name string
 		work func(context.Context) error
 	}{
-		{"alone", func(ctx context.Context) error { return clock.Sleep(ctx, a.o.Alone) }},
+		{"alone", func(ctx context.Context) error { return wake.After(ctx, a.o.Alone) }},
 		{besideReplay, a.replayHalf},
 		{"beside a purge", a.purge},
 	}

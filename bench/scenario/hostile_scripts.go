@@ -10,11 +10,11 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/bench"
-	"github.com/harepost/harepost/bench/internal/clock"
 	"github.com/harepost/harepost/bench/internal/load"
 	"github.com/harepost/harepost/bench/internal/mark"
 	"github.com/harepost/harepost/bench/internal/system"
 	"github.com/harepost/harepost/bench/report"
+	"github.com/harepost/harepost/internal/wake"
 )
 
 // HostileScripts measures healthy endpoints alone, and beside customers whose scripts exhaust a limit.
@@ -140,13 +140,13 @@ func (h *hostiles) Start(ctx context.Context) error {
 // run sends each customer five messages a second, and samples the memory as often.
 func (h *hostiles) run(ctx context.Context) error {
 	for ctx.Err() == nil {
-		for i := 0; i < h.count && clock.Sleep(ctx, time.Second/5/time.Duration(h.count)) == nil; i++ {
+		for i := 0; i < h.count && wake.After(ctx, time.Second/5/time.Duration(h.count)) == nil; i++ {
 			if _, err := h.api.Send(ctx, hostileUID(i), mark.Mark{}); err != nil && ctx.Err() == nil {
 				return err
 			}
 		}
 		if h.count == 0 {
-			_ = clock.Sleep(ctx, time.Second/5) // the loop checks ctx
+			_ = wake.After(ctx, time.Second/5) // the loop checks ctx
 		}
 		bytes, err := system.ChildrenRSS(h.server.PID)
 		if err != nil {

@@ -14,6 +14,7 @@ import (
 	"github.com/harepost/harepost/bench/internal/target"
 	"github.com/harepost/harepost/bench/report"
 	"github.com/harepost/harepost/client"
+	"github.com/harepost/harepost/internal/wake"
 )
 
 // Outage takes a receiver down under load and brings it back with limited capacity. A second host
@@ -178,7 +179,7 @@ func (o *Outage) control(ctx context.Context, f, other *runningFlow) (found outa
 	if err := errors.Join(f.waitForTraffic(ctx), other.waitForTraffic(ctx)); err != nil {
 		return found, err
 	}
-	if err := clock.Sleep(ctx, *o.Warmup); err != nil {
+	if err := wake.After(ctx, *o.Warmup); err != nil {
 		return found, err
 	}
 	sampling := bench.StartSampler(ctx, f.Testbed, o.Duration, func() load.Progress { return load.Progress{} }, other.addRecent)
@@ -186,7 +187,7 @@ func (o *Outage) control(ctx context.Context, f, other *runningFlow) (found outa
 	if _, err := other.phase(); err != nil {
 		return found, err
 	}
-	if err := clock.Sleep(ctx, o.Before); err != nil {
+	if err := wake.After(ctx, o.Before); err != nil {
 		return found, err
 	}
 	if err := o.takeDown(ctx, f, other, &found); err != nil {
@@ -216,7 +217,7 @@ func (o *Outage) takeDown(ctx context.Context, f, other *runningFlow, found *out
 	if err != nil {
 		return err
 	}
-	if err := clock.Sleep(ctx, o.Away-clock.Now().Sub(gone)); err != nil {
+	if err := wake.After(ctx, o.Away-clock.Now().Sub(gone)); err != nil {
 		return err
 	}
 	there, err := f.Testbed.System.Metrics(ctx)

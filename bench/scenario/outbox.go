@@ -17,6 +17,7 @@ import (
 	"github.com/harepost/harepost/bench/internal/target"
 	"github.com/harepost/harepost/bench/report"
 	"github.com/harepost/harepost/internal/outbox"
+	"github.com/harepost/harepost/internal/wake"
 )
 
 // Outbox compares the drain of a filled PostgreSQL table with batches that have idempotency keys, and
@@ -150,7 +151,7 @@ func (o *Outbox) fill(ctx context.Context, b *bench.Measurement) (rows int, err 
 
 // trickle inserts rows at a fixed rate, each in its own transaction.
 func (o *Outbox) trickle(ctx context.Context, b *bench.Measurement) (rows int, err error) {
-	if err := clock.Sleep(ctx, *o.Warmup); err != nil { // the source connects meanwhile
+	if err := wake.After(ctx, *o.Warmup); err != nil { // the source connects meanwhile
 		return 0, err
 	}
 	if b.Before, err = b.Testbed.Snapshot(ctx, child.DoMeasure); err != nil {
@@ -158,7 +159,7 @@ func (o *Outbox) trickle(ctx context.Context, b *bench.Measurement) (rows int, e
 	}
 	line, began, interval := load.MarkedLines(b.Testbed.Run, "", b.Testbed.Targets...), clock.Now(), time.Second/time.Duration(o.Rate)
 	for ; time.Duration(rows)*interval < o.Duration; rows++ {
-		if err := clock.Sleep(ctx, time.Duration(rows)*interval-clock.Now().Sub(began)); err != nil {
+		if err := wake.After(ctx, time.Duration(rows)*interval-clock.Now().Sub(began)); err != nil {
 			return 0, err
 		}
 		request := [][]byte{line(nil, uint32(rows))}

@@ -7,6 +7,7 @@ import (
 	"github.com/harepost/harepost/bench"
 	"github.com/harepost/harepost/bench/internal/clock"
 	"github.com/harepost/harepost/bench/internal/system"
+	"github.com/harepost/harepost/internal/wake"
 )
 
 // poll calls check every 50 ms until it returns true or an error.
@@ -15,7 +16,7 @@ func poll(ctx context.Context, check func() (bool, error)) error {
 		if done, err := check(); err != nil || done {
 			return err
 		}
-		if err := clock.Sleep(ctx, 50*time.Millisecond); err != nil {
+		if err := wake.After(ctx, 50*time.Millisecond); err != nil {
 			return err
 		}
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/harepost/harepost/bench/internal/system"
 	"github.com/harepost/harepost/bench/internal/target"
 	"github.com/harepost/harepost/bench/report"
+	"github.com/harepost/harepost/internal/wake"
 )
 
 const (
@@ -95,7 +96,7 @@ func (m *Messages) timeWaitingPoll(ctx context.Context, st *bench.Testbed, c loa
 		var sent, accepted clock.Moment
 		sendErr := make(chan error, 1)
 		go func() {
-			err := clock.Sleep(ctx, pollHeadStart)
+			err := wake.After(ctx, pollHeadStart)
 			sent = clock.Now()
 			err = errors.Join(err, c.API.SendSized(ctx, c.App, mark.Mark{Run: st.Run, Sequence: sequence}, m.Payload))
 			accepted = clock.Now()

@@ -11,6 +11,7 @@ import (
 	"github.com/harepost/harepost/bench/internal/system"
 	"github.com/harepost/harepost/bench/internal/target"
 	"github.com/harepost/harepost/bench/report"
+	"github.com/harepost/harepost/internal/wake"
 )
 
 // Soak runs a mixed load for a long time and reports the growth of memory, CPU and descriptors.
@@ -175,7 +176,7 @@ func countDescriptors(ctx context.Context, pid int, length time.Duration) (v ser
 		if at >= length {
 			return v, nil
 		}
-		if err := clock.Sleep(ctx, every); err != nil {
+		if err := wake.After(ctx, every); err != nil {
 			return v, err
 		}
 	}

@@ -33,7 +33,7 @@ func TestSweepIsBounded(t *testing.T) {
 		t.Helper()
 		h.add(cmd)
 		e := []Entry{h.log[len(h.log)-1]}
-		if err := s.Apply(e, nil); err != nil {
+		if err := s.Apply(e); err != nil {
 			t.Fatal(err)
 		}
 		return e[0]

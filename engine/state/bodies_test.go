@@ -21,7 +21,7 @@ func deliverBodies(t *testing.T, s *State, n, bodyBytes, randomBytes int) {
 	t.Helper()
 	random, body := rand.NewChaCha8([32]byte{}), make([]byte, bodyBytes)
 	apply := func(c []byte) {
-		if err := s.Apply([]Entry{{Index: s.Applied() + 1, Command: c}}, nil); err != nil {
+		if err := s.Apply([]Entry{{Index: s.Applied() + 1, Command: c}}); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -61,7 +61,7 @@ func (l *keyLog) apply(s *State, commands ...[]byte) {
 
 // replay applies the entries that s lacks.
 func (l *keyLog) replay(s *State) {
-	if err := s.Apply(slices.Clone(l.entries[s.Applied():]), nil); err != nil {
+	if err := s.Apply(slices.Clone(l.entries[s.Applied():])); err != nil {
 		l.t.Fatal(err)
 	}
 }

@@ -69,9 +69,6 @@ func (s *State) PlanDropHistory(a account.ID, c HistoryCutoffs, commit func(*com
 	return s.History().PlanDrop(a, c, s.inMemory.messages(a), commit)
 }
 
-// FinishedWithHistory is like Finished, but includes the messages without pending deliveries.
-func (s *State) FinishedWithHistory() (*Finished, error) { return s.finished(s.dir.Accounts(), true) }
-
 // addHistory adds an account's messages to f.
 func (s *State) addHistory(f *Finished, a account.ID) error {
 	e, err := history.NewReader(s.db).Extent(a, s.inMemory.messages(a))

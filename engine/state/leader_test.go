@@ -169,7 +169,7 @@ func (l *leader) commitAllBut(n int) {
 func (l *leader) commit(cmd []byte) {
 	batch := []Entry{{Index: uint64(len(l.log)) + 1, Command: cmd}}
 	l.log = append(l.log, batch...)
-	must.NoError(l.t, l.state.Apply(batch, nil))
+	must.NoError(l.t, l.state.Apply(batch))
 	if !batch[0].Ignored {
 		l.tookEffect[batch[0].kind] = true
 	}

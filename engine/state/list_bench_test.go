@@ -54,7 +54,7 @@ func fillFinished(b testing.TB, s *State, n int) {
 	a := account.Account{ID: 1, CreatedAt: epoch, Secrets: []account.Secret{{Text: "whsec_x", CreatedAt: epoch}}}
 	k := account.Key{Account: 1, ID: 1}
 	index := uint64(1)
-	if err := s.Apply([]Entry{{Index: index, Command: command.AppendCreateAccount(nil, &a, &k)}}, nil); err != nil {
+	if err := s.Apply([]Entry{{Index: index, Command: command.AppendCreateAccount(nil, &a, &k)}}); err != nil {
 		b.Fatal(err)
 	}
 	const batch = 100
@@ -88,7 +88,7 @@ func fillFinished(b testing.TB, s *State, n int) {
 				index++
 				entries[i].Index = index
 			}
-			if err := s.Apply(entries, nil); err != nil {
+			if err := s.Apply(entries); err != nil {
 				b.Fatal(err)
 			}
 		}

@@ -43,7 +43,7 @@ func fillEnded(t *testing.T, s *State, n, rare int) {
 		for i := range entries {
 			entries[i].Index = s.Applied() + 1 + uint64(i)
 		}
-		if err := s.Apply(entries, nil); err != nil {
+		if err := s.Apply(entries); err != nil {
 			t.Fatal(err)
 		}
 		entries = entries[:0]

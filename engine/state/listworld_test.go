@@ -44,7 +44,7 @@ func (w *listWorld) apply() {
 	for i := range w.entries {
 		w.entries[i].Index = w.Applied() + 1 + uint64(i)
 	}
-	must.NoError(w.t, w.Apply(w.entries, nil))
+	must.NoError(w.t, w.Apply(w.entries))
 	w.entries = nil
 }
 

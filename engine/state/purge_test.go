@@ -41,7 +41,7 @@ func (e *fixture) apply(cmd ...[]byte) []Entry {
 		e.index++
 		entries = append(entries, Entry{Index: e.index, Command: c})
 	}
-	if err := e.state.Apply(entries, nil); err != nil {
+	if err := e.state.Apply(entries); err != nil {
 		e.t.Fatal(err)
 	}
 	return entries

@@ -43,7 +43,7 @@ func TestRetentionWritesNextToNothing(t *testing.T) {
 	begin := time.Now()
 	bound := epoch.Add(48 * time.Hour).UnixMilli()
 	cmd := command.AppendRetain(nil, &command.Retain{Last: 1<<64 - 1, Finished: bound, Dead: bound, Idempotency: bound})
-	if err := s.Apply([]Entry{{Index: s.Applied() + 1, Command: cmd}}, nil); err != nil {
+	if err := s.Apply([]Entry{{Index: s.Applied() + 1, Command: cmd}}); err != nil {
 		t.Fatal(err)
 	}
 	applied := time.Since(begin)

@@ -73,7 +73,7 @@ func applyAll(t testing.TB, s *State, rng *rand.Rand, entries []Entry, limit int
 		}
 		if len(entries)%2 == 0 {
 			applyLive(t, s, batch)
-		} else if err := s.Apply(batch, nil); err != nil {
+		} else if err := s.Apply(batch); err != nil {
 			t.Fatal(err)
 		}
 		entries = entries[n:]
@@ -510,7 +510,7 @@ func TestDeliveriesOfOneIndexAreEvictedTogether(t *testing.T) {
 		log[i].Index = uint64(i/perIndex + 1)
 	}
 	for i := 0; i < len(log); i += perIndex {
-		if err := s.Apply(log[i:i+perIndex], nil); err != nil {
+		if err := s.Apply(log[i : i+perIndex]); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -8,6 +8,8 @@ import (
 	"net/http"
 	"strconv"
 	"time"
+
+	"github.com/harepost/harepost/internal/wake"
 )
 
 // A Policy returns the delay before retry n, counted from 0, and whether err is retried at all.
@@ -57,18 +59,8 @@ func Seconds(n int64) time.Duration {
 	return time.Duration(min(max(n, 0), math.MaxInt32)) * time.Second
 }
 
-// Wait blocks for d. It returns false if ctx ends first.
-func Wait(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return ctx.Err() == nil
-	case <-ctx.Done():
-		return false
-	}
-}
-
-// WaitInTime is like Wait, but returns false immediately if ctx would expire first.
+// WaitInTime waits for d. It returns false if ctx ends first, and immediately if ctx would expire first.
 func WaitInTime(ctx context.Context, d time.Duration) bool {
 	end, expires := ctx.Deadline()
-	return (!expires || time.Until(end) >= d) && Wait(ctx, d)
+	return (!expires || time.Until(end) >= d) && wake.After(ctx, d) == nil
 }

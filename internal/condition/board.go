@@ -10,8 +10,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/harepost/harepost/internal/metricdoc"
 	"github.com/harepost/harepost/internal/panics"
+	"github.com/harepost/harepost/internal/phrase"
 )
 
 // A Reach says where a Reporter runs.
@@ -268,9 +268,9 @@ func (b *Board) WriteMetrics(out io.Writer) {
 		}
 		const series = "harepost_conditions{kind=%s,severity=%s} %d\n"
 		if notices > 0 && k.Severity != Notice {
-			fmt.Fprintf(out, series, metricdoc.Label(k.Name), metricdoc.Label(Notice), notices)
+			fmt.Fprintf(out, series, phrase.MetricLabel(k.Name), phrase.MetricLabel(Notice), notices)
 			n -= notices
 		}
-		fmt.Fprintf(out, series, metricdoc.Label(k.Name), metricdoc.Label(k.Severity), n)
+		fmt.Fprintf(out, series, phrase.MetricLabel(k.Name), phrase.MetricLabel(k.Severity), n)
 	}
 }

@@ -25,9 +25,3 @@ foreign 1
 		t.Errorf("got:\n%s\nwant:\n%s", got, want)
 	}
 }
-
-func TestLabelHasOnlyTheEscapesOfPrometheus(t *testing.T) {
-	if got, want := Label("a\u3000b\u00a0\t\"\\\n\xff"), "\"a\u3000b\u00a0\t\\\"\\\\\\n\uFFFD\""; got != want {
-		t.Errorf("got %s, want %s", got, want)
-	}
-}

@@ -1,4 +1,5 @@
-// Package phrase formats numbers and commands for the sentences of the server and the command line.
+// Package phrase formats numbers and commands for the sentences of the server and the command line, and
+// quotes the labels of metrics.
 package phrase
 
 import (

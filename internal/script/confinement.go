@@ -1,12 +1,6 @@
 package script
 
-import (
-	"runtime"
-	"strings"
-	"sync"
-
-	"github.com/harepost/harepost/internal/condition"
-)
+import "sync"
 
 // Barriers is a set of the restrictions that the system puts on a child.
 type Barriers byte
@@ -47,26 +41,19 @@ func (c *confinement) note(from *child, missing Barriers) {
 	}
 }
 
-// Report adds a condition if scripts run in a child that lacks a barrier.
-func (p *Pool) Report(s *condition.Survey) error {
+// MissingBarriers describes each barrier that a child with scripts lacks.
+func (p *Pool) MissingBarriers() (names []string) {
 	var missing Barriers
 	p.confinement.mu.Lock()
 	for _, of := range p.confinement.missing {
 		missing |= of
 	}
 	p.confinement.mu.Unlock()
-	var names []string
 	if missing&CallFilter != 0 {
 		names = append(names, "the seccomp filter that keeps them from files and the network")
 	}
 	if missing&MemoryLimit != 0 {
 		names = append(names, "the kernel's limit on their memory")
 	}
-	if len(names) > 0 {
-		s.Add(condition.Condition{
-			Kind: condition.ScriptsUnconfined, Subject: condition.Subject{Type: condition.OfServer},
-			Cause: "Processes for scripts run without " + strings.Join(names, ", and without ") + ": this " + runtime.GOOS + "/" + runtime.GOARCH + " system does not allow it.",
-		})
-	}
-	return nil
+	return names
 }

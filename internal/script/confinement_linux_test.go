@@ -11,8 +11,6 @@ import (
 	"unsafe"
 
 	"golang.org/x/sys/unix"
-
-	"github.com/harepost/harepost/internal/condition"
 )
 
 // withoutCall runs f on a thread that is refused a system call, as in a strict container. Children
@@ -39,12 +37,10 @@ func withoutCall(t *testing.T, number uint32, f func()) {
 	<-done
 }
 
-func TestChildWithoutItsConfinementIsACondition(t *testing.T) {
+func TestChildWithoutItsConfinementIsReported(t *testing.T) {
 	p := NewPool(Options{Program: "/proc/self/exe", Children: 1, Logger: slog.New(slog.DiscardHandler)})
 	p.margin = 5 * time.Minute
 	defer p.Close()
-	board := condition.NewBoard(condition.Options{Now: time.Now, Term: func() uint64 { return 1 }, Logger: p.opts.Logger})
-	board.Register("scripts", condition.Node, p.Report)
 	runInNewChild := func() {
 		r, err := p.runIn(&p.proven, nil, &call{job: &Job{Code: "function handler() {}"}, limits: Limits{Time: time.Minute, MemoryBytes: quickMemory}})
 		if err != nil || r.Status != Unchanged {
@@ -53,15 +49,14 @@ func TestChildWithoutItsConfinementIsACondition(t *testing.T) {
 		}
 		p.proven.retire(p.proven.idle[0])
 	}
-	for number, want := range map[uint32]string{unix.SYS_SECCOMP: "without the seccomp filter", unix.SYS_PRLIMIT64: "without the kernel's limit"} {
+	for number, want := range map[uint32]string{unix.SYS_SECCOMP: "the seccomp filter", unix.SYS_PRLIMIT64: "the kernel's limit"} {
 		withoutCall(t, number, runInNewChild)
-		list := board.Local()
-		if found := list.Of(condition.ScriptsUnconfined); len(found) != 1 || !strings.Contains(found[0].Cause, want) || list.Verdict() != condition.Warning {
-			t.Errorf("without call %d: %+v", number, list)
+		if missing := p.MissingBarriers(); len(missing) != 1 || !strings.Contains(missing[0], want) {
+			t.Errorf("without call %d: %q", number, missing)
 		}
 		runInNewChild()
-		if list = board.Local(); list.Verdict() != condition.OK {
-			t.Errorf("with a confined child: %+v", list)
+		if missing := p.MissingBarriers(); len(missing) != 0 {
+			t.Errorf("with a confined child: %q", missing)
 		}
 	}
 }

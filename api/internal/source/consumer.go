@@ -17,6 +17,7 @@ import (
 
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/internal/tracing"
+	"github.com/harepost/harepost/internal/wake"
 )
 
 const (
@@ -167,7 +168,7 @@ func (c *consumer) read(ctx context.Context, limit int) (batch []item, more bool
 	ready, c.settled = min(ready, limit, maxPull), false
 	more = more || len(c.held) > ready
 	if ready == 0 && !c.order.doubtSince.IsZero() {
-		pause(ctx, minRetry) // the held messages would expire during a long poll
+		_ = wake.After(ctx, minRetry) // the held messages would expire during a long poll
 		return nil, true, nil
 	}
 	for _, m := range c.held[:ready] {

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/harepost/harepost/internal/wake"
 )
 
 const (
@@ -136,7 +138,7 @@ func (h *host) compare(other *host) error {
 
 // watch returns an error when one of the others becomes writable too, or nil when ctx ends.
 func (h *host) watch(ctx context.Context, others []host) error {
-	for pause(ctx, hostInterval); ctx.Err() == nil; pause(ctx, hostInterval) {
+	for wake.After(ctx, hostInterval) == nil {
 		for i := range others {
 			others[i].dial(ctx)
 			if err := h.compare(&others[i]); err != nil {

@@ -13,7 +13,7 @@ import (
 
 	"github.com/harepost/harepost/api/internal/sendreq"
 	"github.com/harepost/harepost/api/internal/web"
-	"github.com/harepost/harepost/internal/metricdoc"
+	"github.com/harepost/harepost/internal/phrase"
 )
 
 // MaxSources bounds the sources of a server, each of which holds a connection and a batch.
@@ -117,15 +117,15 @@ func (set *Set) WriteMetrics(w io.Writer, showsNames bool) {
 		if st.State == Reading || st.State == Waiting {
 			up = 1
 		}
-		fmt.Fprintf(w, "harepost_source_up{source=%s} %d\n", metricdoc.Label(st.Name), up)
-		fmt.Fprintf(w, "harepost_source_lag_seconds{source=%s} %.3f\n", metricdoc.Label(st.Name), st.Lag().Seconds())
+		fmt.Fprintf(w, "harepost_source_up{source=%s} %d\n", phrase.MetricLabel(st.Name), up)
+		fmt.Fprintf(w, "harepost_source_lag_seconds{source=%s} %.3f\n", phrase.MetricLabel(st.Name), st.Lag().Seconds())
 		pending := "NaN"
 		if st.PendingKnown() {
 			pending = strconv.FormatInt(st.Pending, 10)
 		}
-		fmt.Fprintf(w, "harepost_source_pending{source=%s} %s\n", metricdoc.Label(st.Name), pending)
-		fmt.Fprintf(w, "harepost_source_refused{source=%s} %d\n", metricdoc.Label(st.Name), st.Refused)
-		fmt.Fprintf(w, "harepost_source_accepted_total{source=%s} %d\n", metricdoc.Label(st.Name), st.Accepted)
-		fmt.Fprintf(w, "harepost_source_errors_total{source=%s} %d\n", metricdoc.Label(st.Name), st.Errors)
+		fmt.Fprintf(w, "harepost_source_pending{source=%s} %s\n", phrase.MetricLabel(st.Name), pending)
+		fmt.Fprintf(w, "harepost_source_refused{source=%s} %d\n", phrase.MetricLabel(st.Name), st.Refused)
+		fmt.Fprintf(w, "harepost_source_accepted_total{source=%s} %d\n", phrase.MetricLabel(st.Name), st.Accepted)
+		fmt.Fprintf(w, "harepost_source_errors_total{source=%s} %d\n", phrase.MetricLabel(st.Name), st.Errors)
 	}
 }

@@ -13,13 +13,13 @@ import (
 
 	"github.com/prometheus/procfs"
 
-	"github.com/harepost/harepost/bench/internal/clock"
 	"github.com/harepost/harepost/bench/internal/customer"
 	"github.com/harepost/harepost/bench/internal/forwarder"
 	"github.com/harepost/harepost/bench/internal/load"
 	"github.com/harepost/harepost/bench/internal/loopback"
 	"github.com/harepost/harepost/bench/internal/schedpolicy"
 	"github.com/harepost/harepost/bench/internal/target"
+	"github.com/harepost/harepost/internal/wake"
 )
 
 // Run runs one role in the current process. It reads requests from in and writes replies to out,
@@ -188,7 +188,7 @@ func profileSelf(ctx context.Context, path string, d time.Duration) error {
 	if err := pprof.StartCPUProfile(file); err != nil {
 		return errors.Join(err, file.Close())
 	}
-	_ = clock.Sleep(ctx, d) // the parent knows of an interruption
+	_ = wake.After(ctx, d) // the parent knows of an interruption
 	pprof.StopCPUProfile()
 	return file.Close()
 }

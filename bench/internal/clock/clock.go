@@ -2,10 +2,7 @@
 // precisely.
 package clock
 
-import (
-	"context"
-	"time"
-)
+import "time"
 
 // A Moment is a reading of the system's monotonic clock. Unlike the monotonic reading in a
 // time.Time, it is comparable between processes.
@@ -27,15 +24,3 @@ var origin = func() (c struct {
 
 // Sub returns the time from earlier to m.
 func (m Moment) Sub(earlier Moment) time.Duration { return time.Duration(m - earlier) }
-
-// Sleep waits for d. It returns an error if ctx is done first.
-func Sleep(ctx context.Context, d time.Duration) error {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-}

@@ -14,8 +14,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/harepost/harepost/bench/internal/clock"
 	"github.com/harepost/harepost/bench/internal/load"
+	"github.com/harepost/harepost/internal/wake"
 )
 
 type request struct{ method, path, body string }
@@ -106,7 +106,7 @@ func (c *conn) write(ctx context.Context, token string, r request) error {
 			return err
 		}
 		b, rest = b[:0], rest[n:]
-		if err := clock.Sleep(ctx, slowStep); err != nil {
+		if err := wake.After(ctx, slowStep); err != nil {
 			return err
 		}
 	}
@@ -119,7 +119,7 @@ func (c *conn) read(ctx context.Context, body io.Reader) ([]byte, error) {
 	for err == nil {
 		if c.stepBytes == 0 {
 			_, err = body.Read(c.buffer[keptBytes:])
-		} else if err = clock.Sleep(ctx, slowStep); err == nil {
+		} else if err = wake.After(ctx, slowStep); err == nil {
 			_, err = io.CopyN(io.Discard, body, int64(c.stepBytes))
 		}
 	}

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/bench/internal/clock"
+	"github.com/harepost/harepost/internal/wake"
 )
 
 // Options describe a noisy customer.
@@ -123,7 +124,7 @@ func (n *Noisy) setUp(ctx context.Context) error {
 		if clock.Now().Sub(began) > setupWait {
 			return fmt.Errorf("%d of %d messages were attempted within %s", n.receiver.attempts.Load(), o.Delivered+o.Failed, setupWait)
 		}
-		if err := clock.Sleep(ctx, 20*time.Millisecond); err != nil {
+		if err := wake.After(ctx, 20*time.Millisecond); err != nil {
 			return err
 		}
 	}
@@ -160,7 +161,7 @@ func (n *Noisy) Start(ctx context.Context) error {
 		for number := range connections {
 			n.running.Go(func() {
 				// The connections must not all wake together.
-				_ = clock.Sleep(ctx, slowStep*time.Duration(number)/time.Duration(connections))
+				_ = wake.After(ctx, slowStep*time.Duration(number)/time.Duration(connections))
 				n.repeat(ctx, name, number, turns.C)
 			})
 		}

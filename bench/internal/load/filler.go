@@ -13,6 +13,7 @@ import (
 	"github.com/harepost/harepost/bench/internal/histogram"
 	"github.com/harepost/harepost/bench/internal/mark"
 	"github.com/harepost/harepost/client"
+	"github.com/harepost/harepost/internal/wake"
 )
 
 const (
@@ -113,7 +114,7 @@ func (f *Filler) postBatch(ctx context.Context, sends []uint32) (left []uint32, 
 	results, err := f.client.SendLines(ctx, lines)
 	if wait, refused := refusedFor(err); refused {
 		f.refused.Add(uint64(len(sends)))
-		return sends, clock.Sleep(ctx, wait)
+		return sends, wake.After(ctx, wait)
 	}
 	if err != nil {
 		return nil, err
@@ -134,7 +135,7 @@ func (f *Filler) postBatch(ctx context.Context, sends []uint32) (left []uint32, 
 		}
 	}
 	if len(left) > 0 && !f.Eager {
-		err = clock.Sleep(ctx, longest)
+		err = wake.After(ctx, longest)
 	}
 	return left, err
 }

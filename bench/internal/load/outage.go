@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/bench/internal/clock"
+	"github.com/harepost/harepost/internal/wake"
 )
 
 // An outageWatch times the periods in which a server does not respond, or accepts nothing. A period
@@ -70,7 +71,7 @@ func (w *outageWatch) times() (away, longestPause time.Duration) {
 
 // run returns an error when the server has been away for limit, or nil when ctx is done.
 func (w *outageWatch) run(ctx context.Context, limit time.Duration) error {
-	for clock.Sleep(ctx, progressEvery) == nil {
+	for wake.After(ctx, progressEvery) == nil {
 		if away, _ := w.times(); away >= limit {
 			return fmt.Errorf("the server at --url has been away for %s", limit)
 		}
@@ -83,7 +84,7 @@ func (w *outageWatch) run(ctx context.Context, limit time.Duration) error {
 func (s *sender) awaitServer(ctx context.Context) error {
 	defer s.close()
 	for {
-		if away, _ := s.gen.outage.times(); away == 0 || clock.Sleep(ctx, refusedPause) != nil {
+		if away, _ := s.gen.outage.times(); away == 0 || wake.After(ctx, refusedPause) != nil {
 			return nil
 		}
 		due := clock.Now()

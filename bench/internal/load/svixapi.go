@@ -19,6 +19,7 @@ import (
 
 	"github.com/harepost/harepost/bench/internal/clock"
 	"github.com/harepost/harepost/bench/internal/mark"
+	"github.com/harepost/harepost/internal/wake"
 )
 
 // A SvixAPI prepares and removes the applications of a load, and looks up its sends. Creating
@@ -173,7 +174,7 @@ func (a *SvixAPI) fetch(ctx context.Context, method, path string, body []byte, o
 		if !isRefusal(status) || clock.Now().Sub(began) > ResponseWait {
 			return fmt.Errorf("%s %s: status %d, want %d: %#.500q", method, path, status, want[0], bytes.TrimSpace(resp.Body()))
 		}
-		if err := clock.Sleep(ctx, 10*refusedPause); err != nil {
+		if err := wake.After(ctx, 10*refusedPause); err != nil {
 			return err
 		}
 	}

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/bench/harness"
-	"github.com/harepost/harepost/bench/internal/clock"
 	"github.com/harepost/harepost/bench/report"
+	"github.com/harepost/harepost/internal/wake"
 )
 
 // clusterNodes is the number of nodes of a measured cluster.
@@ -108,6 +108,6 @@ func sendUntilAccepted(ctx context.Context, url, key, target string) {
 		if _, err := call(ctx, key, http.MethodPost, url+"/v1/send", body, http.StatusAccepted); err == nil {
 			return
 		}
-		_ = clock.Sleep(ctx, 5*time.Millisecond) // the loop checks ctx
+		_ = wake.After(ctx, 5*time.Millisecond) // the loop checks ctx
 	}
 }

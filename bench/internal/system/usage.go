@@ -10,7 +10,7 @@ import (
 
 	"github.com/prometheus/procfs"
 
-	"github.com/harepost/harepost/bench/internal/clock"
+	"github.com/harepost/harepost/internal/wake"
 )
 
 // Usage holds the resources that a process has used since it started.
@@ -88,7 +88,7 @@ func settle(ctx context.Context, pid int, limit time.Duration) error {
 	last, err := readUsage(pid)
 	idle := 0
 	for waited := time.Duration(0); err == nil && waited < limit && idle < 2; waited += step {
-		if err := clock.Sleep(ctx, step); err != nil {
+		if err := wake.After(ctx, step); err != nil {
 			return err
 		}
 		var u Usage

@@ -11,6 +11,7 @@ import (
 
 	"github.com/harepost/harepost/bench/internal/clock"
 	"github.com/harepost/harepost/bench/internal/mark"
+	"github.com/harepost/harepost/internal/wake"
 )
 
 // handle serves one request. It shares CPUs with the measured system, so the common case only reads
@@ -113,7 +114,7 @@ func (r *Receiver) behave(ctx *fasthttp.RequestCtx, b *behaviour, m mark.Mark, c
 }
 
 // wait returns after d, or when the receiver closes.
-func (r *Receiver) wait(d time.Duration) { _ = clock.Sleep(r.closing, d) }
+func (r *Receiver) wait(d time.Duration) { _ = wake.After(r.closing, d) }
 
 // park discards a connection's input until the peer, the endpoint or the receiver closes it.
 func (r *Receiver) park(conn *endpointConn) {

@@ -158,7 +158,7 @@ func (l *directLog) Append(term uint64, cmd []byte, cookie any) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	entries := []state.Entry{{Index: l.state.Applied() + 1, Command: cmd}}
-	if err := l.state.Apply(entries, nil); err != nil {
+	if err := l.state.Apply(entries); err != nil {
 		return err
 	}
 	k := cookie.(core.Cookie)

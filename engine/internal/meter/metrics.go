@@ -9,7 +9,7 @@ import (
 
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/job"
-	"github.com/harepost/harepost/internal/metricdoc"
+	"github.com/harepost/harepost/internal/phrase"
 	"github.com/harepost/harepost/internal/script"
 	"github.com/harepost/harepost/wal"
 )
@@ -138,24 +138,24 @@ func New() *Metrics {
 		resent:       set.NewCounter("harepost_requests_resent_total"),
 	}
 	for r, word := range [...]string{RefusedRate: "rate_limit", RefusedTarget: "target", RefusedSuspended: "suspended", RefusedOverload: "overload", RefusedStorage: "storage", RefusedInvalid: "invalid"} {
-		m.refusals[r] = set.NewCounter(fmt.Sprintf(`harepost_sends_refused_total{reason=%s}`, metricdoc.Label(word)))
+		m.refusals[r] = set.NewCounter(fmt.Sprintf(`harepost_sends_refused_total{reason=%s}`, phrase.MetricLabel(word)))
 	}
 	for o := delivery.OutcomeDelivered; o <= delivery.OutcomeRejected; o++ {
-		m.attempts[o] = set.NewCounter(fmt.Sprintf(`harepost_attempts_total{outcome=%s}`, metricdoc.Label(o)))
+		m.attempts[o] = set.NewCounter(fmt.Sprintf(`harepost_attempts_total{outcome=%s}`, phrase.MetricLabel(o)))
 	}
 	for s := delivery.Delivered; s <= delivery.Canceled; s++ {
-		m.finished[s] = set.NewCounter(fmt.Sprintf(`harepost_deliveries_finished_total{status=%s}`, metricdoc.Label(s)))
+		m.finished[s] = set.NewCounter(fmt.Sprintf(`harepost_deliveries_finished_total{status=%s}`, phrase.MetricLabel(s)))
 	}
 	for _, k := range []job.Kind{job.Replay, job.Cancel, job.Purge, job.Change} {
-		m.control[k].changed = set.NewCounter(fmt.Sprintf(`harepost_deliveries_controlled_total{kind=%s,result="changed"}`, metricdoc.Label(k)))
-		m.control[k].skipped = set.NewCounter(fmt.Sprintf(`harepost_deliveries_controlled_total{kind=%s,result="skipped"}`, metricdoc.Label(k)))
+		m.control[k].changed = set.NewCounter(fmt.Sprintf(`harepost_deliveries_controlled_total{kind=%s,result="changed"}`, phrase.MetricLabel(k)))
+		m.control[k].skipped = set.NewCounter(fmt.Sprintf(`harepost_deliveries_controlled_total{kind=%s,result="skipped"}`, phrase.MetricLabel(k)))
 	}
 	for r, word := range [...]string{DroppedForAge: "age", DroppedForSize: "size", DroppedBodies: "body_age"} {
-		m.dropped[r].passes = set.NewCounter(fmt.Sprintf(`harepost_retention_passes_total{reason=%s}`, metricdoc.Label(word)))
-		m.dropped[r].bytes = set.NewCounter(fmt.Sprintf(`harepost_retention_dropped_bytes_total{reason=%s}`, metricdoc.Label(word)))
+		m.dropped[r].passes = set.NewCounter(fmt.Sprintf(`harepost_retention_passes_total{reason=%s}`, phrase.MetricLabel(word)))
+		m.dropped[r].bytes = set.NewCounter(fmt.Sprintf(`harepost_retention_dropped_bytes_total{reason=%s}`, phrase.MetricLabel(word)))
 	}
 	for p, word := range budgetParts {
-		m.overBudget[p] = set.NewCounter(fmt.Sprintf(`harepost_customer_budget_exceeded_total{part=%s}`, metricdoc.Label(word)))
+		m.overBudget[p] = set.NewCounter(fmt.Sprintf(`harepost_customer_budget_exceeded_total{part=%s}`, phrase.MetricLabel(word)))
 	}
 	return m
 }

@@ -13,8 +13,8 @@ import (
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/internal/lineage"
-	"github.com/harepost/harepost/internal/metricdoc"
 	"github.com/harepost/harepost/internal/panics"
+	"github.com/harepost/harepost/internal/phrase"
 	"github.com/harepost/harepost/internal/syserr"
 	"github.com/harepost/harepost/internal/wake"
 )
@@ -198,7 +198,7 @@ func (r *Runner) log(t *task, err error, waits bool) {
 func (r *Runner) WriteMetrics(out io.Writer) {
 	for _, t := range r.tasks {
 		if at := r.healthOf(t).succeededAt; !at.IsZero() {
-			fmt.Fprintf(out, "harepost_task_last_success_timestamp_seconds{task=%s} %d\n", metricdoc.Label(t.Name), at.Unix())
+			fmt.Fprintf(out, "harepost_task_last_success_timestamp_seconds{task=%s} %d\n", phrase.MetricLabel(t.Name), at.Unix())
 		}
 	}
 }

@@ -54,7 +54,7 @@ func (s *State) Grow(to uint64) {
 		k.Hash[0], k.Hash[1], k.Hash[2] = byte(i), byte(i>>8), byte(i>>16)
 		entries = append(entries, state.Entry{Index: i, Command: command.AppendCreateAccount(nil, &a, &k)})
 	}
-	NoError(s.t, s.Apply(entries, nil))
+	NoError(s.t, s.Apply(entries))
 }
 
 // FlushAndCheckpoint behaves like engine.Machine's Checkpoint.

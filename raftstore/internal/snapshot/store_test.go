@@ -315,7 +315,7 @@ func TestSnapshotIsRefusedWhenStateNeedsCoveredEntry(t *testing.T) {
 	}
 	rec.NotBefore = rec.ID.UnixMilli()
 	accept := command.AppendAccept(nil, &command.Accept{Record: delivery.AppendRecord(nil, &rec)})
-	rafttest.NoError(t, st.Apply([]state.Entry{{Index: 6, Command: accept}}, nil))
+	rafttest.NoError(t, st.Apply([]state.Entry{{Index: 6, Command: accept}}))
 	sender := openSnapshots(t, fs)
 	sender.SetCheckpoint(st.FlushAndCheckpoint)
 	publishOwn(t, sender, st)

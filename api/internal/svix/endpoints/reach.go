@@ -34,7 +34,7 @@ func findReach(c *rest.Call, t *engine.Target) (r reach) {
 // its customer, so it names addresses and settings only for a URL that the company has approved.
 func (r reach) check(c *rest.Call, e *fanout.Endpoint) error {
 	const public = "must have a public address and a port of HTTP, or no message would arrive"
-	isRestricted := e.ByCustomer || r.needsApproval && !e.Approved && !e.Trusted
+	isRestricted := e.ByCustomer || r.needsApproval && e.IsUnapproved()
 	switch {
 	case isRestricted && r.ifRestricted == "", !isRestricted && r.ifApproved == "":
 		return nil

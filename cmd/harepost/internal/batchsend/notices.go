@@ -6,6 +6,7 @@ import (
 
 	"github.com/harepost/harepost/cmd/harepost/internal/batchfile"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+	"github.com/harepost/harepost/internal/phrase"
 )
 
 // Repeated notices are printed maxNoticeRepeats times and then summarized, because a thousand sends
@@ -62,7 +63,7 @@ func (n *notices) summarize(w io.Writer) {
 			fmt.Fprintf(w, "%s: %s\n", known.first, terminal.Printable(known.text))
 		case more > 1:
 			last, _ := known.last.Number()
-			fmt.Fprintf(w, "%s more from %s to %d: %s\n", terminal.CountText(int64(more)), known.first, last, terminal.Printable(known.text))
+			fmt.Fprintf(w, "%s more from %s to %d: %s\n", phrase.Count(int64(more)), known.first, last, terminal.Printable(known.text))
 		}
 	}
 }

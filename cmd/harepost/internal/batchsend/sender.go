@@ -18,6 +18,7 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/cmd/harepost/internal/remote"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+	"github.com/harepost/harepost/internal/phrase"
 )
 
 // An API takes the items of a file, which are sends or messages.
@@ -86,7 +87,7 @@ func File(sh *terminal.Shell, flags remote.Flags, api API, path string) error {
 	b.bar.End()
 	b.warnings.summarize(sh.Err)
 	b.reasons.summarize(sh.Err)
-	fmt.Fprintf(sh.Err, "accepted %s, duplicates %s, refused %s\n", terminal.CountText(b.accepted), terminal.CountText(b.repeated), terminal.CountText(b.refused))
+	fmt.Fprintf(sh.Err, "accepted %s, duplicates %s, refused %s\n", phrase.Count(b.accepted), phrase.Count(b.repeated), phrase.Count(b.refused))
 	switch {
 	case err != nil:
 		return err

@@ -10,6 +10,7 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/remote"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 	"github.com/harepost/harepost/cmd/harepost/internal/view"
+	"github.com/harepost/harepost/internal/phrase"
 )
 
 // AccountsCmd implements "harepost accounts".
@@ -103,7 +104,7 @@ func rateText(perMinute *int) string {
 	case *perMinute == 0:
 		return "no limit"
 	}
-	return terminal.CountText(int64(*perMinute))
+	return phrase.Count(int64(*perMinute))
 }
 
 func printAccount(sh *terminal.Shell, a client.Account) {

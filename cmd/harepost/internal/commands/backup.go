@@ -17,6 +17,7 @@ import (
 	"github.com/harepost/harepost/engine/backup"
 	"github.com/harepost/harepost/internal/localdir"
 	"github.com/harepost/harepost/internal/osfile"
+	"github.com/harepost/harepost/internal/phrase"
 )
 
 // BackupCmd implements "harepost backup".
@@ -72,7 +73,7 @@ func (c *BackupCmd) Run(sh *terminal.Shell) error {
 		return terminal.PrintJSON(sh.Out, summary.Manifest)
 	}
 	fmt.Fprintf(sh.Out, "%s  %s in %d files, as of log index %d, took %s\n", terminal.PainterFor(sh.Out).Bold(c.File),
-		terminal.BytesText(summary.Bytes), summary.Files, summary.Manifest.Index, time.Since(began).Round(time.Millisecond))
+		phrase.Bytes(summary.Bytes), summary.Files, summary.Manifest.Index, time.Since(began).Round(time.Millisecond))
 	return nil
 }
 
@@ -92,7 +93,7 @@ func (c *BackupCmd) request(sh *terminal.Shell) error {
 	if b.Warning != "" {
 		view.Warn(sh, b.Warning)
 	}
-	return view.Printf(sh, api, "%s  %s, took %s\n", terminal.PainterFor(sh.Out).Bold(b.Location), terminal.BytesText(b.Bytes), time.Since(began).Round(time.Millisecond))
+	return view.Printf(sh, api, "%s  %s, took %s\n", terminal.PainterFor(sh.Out).Bold(b.Location), phrase.Bytes(b.Bytes), time.Since(began).Round(time.Millisecond))
 }
 
 // save downloads the backup to a temporary file, syncs it and renames it.
@@ -148,7 +149,7 @@ func (c *BackupCmd) fetch(sh *terminal.Shell, w io.Writer) (backup.Summary, erro
 	case err != nil && sh.Ctx.Err() != nil:
 		return summary, sh.Ctx.Err()
 	case err != nil:
-		return summary, fmt.Errorf("backup: the transfer failed after %s: %w\nnothing was kept; see the server's log, and try again", terminal.BytesText(out.n), err)
+		return summary, fmt.Errorf("backup: the transfer failed after %s: %w\nnothing was kept; see the server's log, and try again", phrase.Bytes(out.n), err)
 	}
 	return summary, nil
 }

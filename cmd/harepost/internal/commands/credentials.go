@@ -15,6 +15,7 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/remote"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 	"github.com/harepost/harepost/cmd/harepost/internal/view"
+	"github.com/harepost/harepost/internal/phrase"
 )
 
 // CredentialsCmd implements "harepost credentials".
@@ -170,7 +171,7 @@ func (c *credentialsExpiringCmd) Run(sh *terminal.Shell, api *remote.Session) er
 	return view.Of(func(sh *terminal.Shell, list client.ExpiryList) {
 		expiryView.WithColumn("ACCOUNT", c.CoversAll(c.AccountFlags)).PrintTable(sh, list.Data)
 		if list.Total > len(list.Data) {
-			fmt.Fprintf(sh.Err, "These are the first %d of %s.\n", len(list.Data), terminal.CountText(int64(list.Total)))
+			fmt.Fprintf(sh.Err, "These are the first %d of %s.\n", len(list.Data), phrase.Count(int64(list.Total)))
 		}
 	}).Show(sh, api, http.MethodGet, route, nil)
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/harepost/harepost/client"
 	"github.com/harepost/harepost/cmd/harepost/internal/remote"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+	"github.com/harepost/harepost/internal/phrase"
 )
 
 // DeadLettersCmd implements "harepost dead-letters".
@@ -60,7 +61,7 @@ func (c *deadLettersReplayCmd) suggestRun(sh *terminal.Shell, api *remote.Sessio
 	retrying := c.filterFlags
 	retrying.Status = "retrying"
 	text := "`harepost deliveries run --keep-retries" + retrying.asArguments(time.Now()) + c.AccountFlag() + "`"
-	fmt.Fprintf(sh.Err, "No dead letter matches, but %s still retrying. To retry now, run %s.\n", terminal.Plural(*counted.Matched, "delivery is", "deliveries are"), text)
+	fmt.Fprintf(sh.Err, "No dead letter matches, but %s still retrying. To retry now, run %s.\n", phrase.Plural(*counted.Matched, "delivery is", "deliveries are"), text)
 }
 
 type deadLettersPurgeCmd struct {

@@ -261,7 +261,7 @@ func printAttempts(w io.Writer, p terminal.Painter, indent string, d client.Deli
 	t.Optional = []string{"STARTED", "LATENCY"}
 	for _, a := range d.Attempts {
 		t.Add(terminal.Plain(strconv.Itoa(a.Attempt)), terminal.Painted(a.Outcome, p.Status), terminal.Plain(terminal.StatusText(a.HTTPStatus)),
-			terminal.Plain(terminal.ShortDuration(time.Duration(a.LatencyMS)*time.Millisecond)), terminal.Plain(terminal.TimeText(&a.StartedAt)), terminal.Painted(terminal.ErrorText(a.Error), p.Dim))
+			terminal.Plain(phrase.Duration(time.Duration(a.LatencyMS)*time.Millisecond)), terminal.Plain(terminal.TimeText(&a.StartedAt)), terminal.Painted(terminal.ErrorText(a.Error), p.Dim))
 	}
 	t.Write(w, p, indent)
 	for _, a := range d.Attempts {

@@ -17,6 +17,7 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/remote"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 	"github.com/harepost/harepost/cmd/harepost/internal/view"
+	"github.com/harepost/harepost/internal/phrase"
 )
 
 // DestinationsCmd implements "harepost destinations".
@@ -107,7 +108,7 @@ func destinationView(withAccounts bool) view.View[client.Destination] {
 func destinationRow(p terminal.Painter, d client.Destination) []terminal.Cell {
 	state := stateText(&d)
 	return []terminal.Cell{
-		terminal.Plain(terminal.CountText(d.Pending)), terminal.Plain(ageText(&d)), terminal.Plain(inFlightText(&d)), terminal.Painted(state, stateColour(p, state)),
+		terminal.Plain(phrase.Count(d.Pending)), terminal.Plain(ageText(&d)), terminal.Plain(inFlightText(&d)), terminal.Painted(state, stateColour(p, state)),
 		terminal.Plain(ratioText(d.SuccessRatio)), terminal.Plain(view.MillisText(d.P50MS)), terminal.Plain(view.MillisText(d.P99MS)),
 		terminal.Plain(d.AccountName), terminal.Plain(nameText(&d)),
 	}
@@ -175,7 +176,7 @@ func ageText(d *client.Destination) string {
 	if d.OldestDueAgeSeconds == nil || *d.OldestDueAgeSeconds == 0 {
 		return "-"
 	}
-	return terminal.ShortDuration(time.Duration(*d.OldestDueAgeSeconds * float64(time.Second)))
+	return phrase.Duration(time.Duration(*d.OldestDueAgeSeconds * float64(time.Second)))
 }
 
 // inFlightText formats the attempts in flight and their limit.
@@ -239,7 +240,7 @@ func printDestination(w io.Writer, d *client.Destination, now time.Time) {
 		line("customer", terminal.Printable(c.Application.Name+" ("+c.Application.ID+")"))
 		line("URL", terminal.Printable(c.Endpoint.URL))
 	}
-	line("pending", terminal.CountText(d.Pending))
+	line("pending", phrase.Count(d.Pending))
 	line("in flight", inFlightText(d))
 	if d.OldestDueAt != nil {
 		line("oldest due", terminal.MomentText(d.OldestDueAt, now))
@@ -302,7 +303,7 @@ func printDestination(w io.Writer, d *client.Destination, now time.Time) {
 		fmt.Fprintln(w)
 		destinationView(false).Table(p, d.URLs.Data).Write(w, p, "  ")
 		if d.URLs.More > 0 {
-			fmt.Fprintf(w, "  and %s more\n", terminal.CountText(int64(d.URLs.More)))
+			fmt.Fprintf(w, "  and %s more\n", phrase.Count(int64(d.URLs.More)))
 		}
 	}
 }

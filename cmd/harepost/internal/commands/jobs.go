@@ -16,6 +16,7 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/remote"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 	"github.com/harepost/harepost/cmd/harepost/internal/view"
+	"github.com/harepost/harepost/internal/phrase"
 )
 
 // JobsCmd manages jobs: replays, cancellations, changes, purges, and resends and
@@ -35,7 +36,7 @@ var jobView = view.View[client.Job]{
 	Row: func(p terminal.Painter, j client.Job) []terminal.Cell {
 		return []terminal.Cell{
 			terminal.Plain(j.JobID), terminal.Plain(kindText(j)), terminal.Painted(statusText(j), p.Status), terminal.Plain(matchedText(j.Matched)),
-			terminal.Plain(terminal.CountText(j.Done)), terminal.Plain(terminal.CountText(j.Skipped)), terminal.Plain(failedText(j)),
+			terminal.Plain(phrase.Count(j.Done)), terminal.Plain(phrase.Count(j.Skipped)), terminal.Plain(failedText(j)),
 			terminal.Plain(terminal.TimeText(&j.CreatedAt)),
 		}
 	},
@@ -54,7 +55,7 @@ func (c *jobsListCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 func failedText(j client.Job) string {
 	switch {
 	case j.Attempts != nil:
-		return terminal.CountText(j.Attempts.Failed)
+		return phrase.Count(j.Attempts.Failed)
 	case j.Done > 0 && asksForAttempts(j):
 		return "not known"
 	}
@@ -87,7 +88,7 @@ func matchedText(n *int64) string {
 	if n == nil {
 		return "-"
 	}
-	return terminal.CountText(*n)
+	return phrase.Count(*n)
 }
 
 type jobsGetCmd struct {
@@ -145,12 +146,12 @@ func printJob(sh *terminal.Shell, j client.Job) {
 	if filter := filterText(j); filter != "" {
 		fmt.Fprintf(sh.Out, "%s %s\n", p.Dim("filter"), filter)
 	}
-	fmt.Fprintf(sh.Out, "%s %s, %s %s, %s %s, %s %s\n", p.Dim("matched"), matchedText(j.Matched), p.Dim("done"), terminal.CountText(j.Done),
-		p.Dim("skipped"), terminal.CountText(j.Skipped), p.Dim("remaining"), matchedText(j.Remaining))
+	fmt.Fprintf(sh.Out, "%s %s, %s %s, %s %s, %s %s\n", p.Dim("matched"), matchedText(j.Matched), p.Dim("done"), phrase.Count(j.Done),
+		p.Dim("skipped"), phrase.Count(j.Skipped), p.Dim("remaining"), matchedText(j.Remaining))
 	if a := j.Attempts; a != nil {
 		label := "attempts:"
 		if counted := a.Delivered + a.Failed + a.Waiting; counted < j.Done {
-			label = "first " + terminal.CountText(counted) + " attempts:"
+			label = "first " + phrase.Count(counted) + " attempts:"
 		}
 		fmt.Fprintf(sh.Out, "%s %d delivered, %d failed, %d not ended yet\n", p.Dim(label), a.Delivered, a.Failed, a.Waiting)
 	} else if j.Done > 0 && asksForAttempts(j) {
@@ -315,4 +316,4 @@ func jobCounts(j client.Job) terminal.Counts {
 }
 
 // deliveriesText formats a number of deliveries.
-func deliveriesText(n int64) string { return terminal.Plural(n, "delivery", "deliveries") }
+func deliveriesText(n int64) string { return phrase.Plural(n, "delivery", "deliveries") }

@@ -12,6 +12,7 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 	"github.com/harepost/harepost/cmd/harepost/internal/view"
 	"github.com/harepost/harepost/internal/apicall"
+	"github.com/harepost/harepost/internal/phrase"
 )
 
 // keyWork is the work that outlives a revoked key.
@@ -73,16 +74,16 @@ func printKeyWork(sh *terminal.Shell, api *remote.Session, id, accountFlag strin
 	default:
 		fmt.Fprintln(sh.Err, "What the key created stays active. If you do not want that, list and end it in this order.")
 		if n := int64(len(w.schedules)); n > 0 {
-			commands(terminal.Plural(n, "schedule", "schedules"), append([]string{schedules}, deletions("schedules", "ID", w.schedules)...)...)
+			commands(phrase.Plural(n, "schedule", "schedules"), append([]string{schedules}, deletions("schedules", "ID", w.schedules)...)...)
 		}
 		if w.pending > 0 {
-			commands(terminal.Plural(w.pending, "pending delivery", "pending deliveries"), deliveries, cancel)
+			commands(phrase.Plural(w.pending, "pending delivery", "pending deliveries"), deliveries, cancel)
 		}
 		if w.dead > 0 {
-			commands(terminal.Plural(w.dead, "dead letter", "dead letters")+", which can block an order or be replayed", dead, purge)
+			commands(phrase.Plural(w.dead, "dead letter", "dead letters")+", which can block an order or be replayed", dead, purge)
 		}
 		if n := int64(len(w.queues)); n > 0 {
-			commands(terminal.Plural(n, "queue", "queues")+", which other keys may use too", append([]string{queues}, deletions("queues", "NAME", w.queues)...)...)
+			commands(phrase.Plural(n, "queue", "queues")+", which other keys may use too", append([]string{queues}, deletions("queues", "NAME", w.queues)...)...)
 		}
 		if w.pending+w.dead > 0 {
 			fmt.Fprintln(sh.Err, "An endpoint's recovery sends a canceled or failed message again, unless you expunge it: harepost messages expunge APP MESSAGE")

@@ -13,6 +13,7 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/remote"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 	"github.com/harepost/harepost/cmd/harepost/internal/view"
+	"github.com/harepost/harepost/internal/phrase"
 	"github.com/harepost/harepost/internal/queue"
 )
 
@@ -37,7 +38,7 @@ var queueView = view.View[client.Queue]{
 		if q.Paused {
 			state = "paused"
 		}
-		return terminal.Cells(q.Name, state, terminal.CountText(q.Lag), strconv.Itoa(q.Active), strconv.Itoa(q.Parallelism), cmp.Or(q.KeyID, "-"))
+		return terminal.Cells(q.Name, state, phrase.Count(q.Lag), strconv.Itoa(q.Active), strconv.Itoa(q.Parallelism), cmp.Or(q.KeyID, "-"))
 	},
 }
 
@@ -155,7 +156,7 @@ func (c *queuesDeleteCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 		if result.Canceled == 0 {
 			fmt.Fprintf(sh.Out, "%s is deleted\n", c.Queue)
 		} else {
-			fmt.Fprintf(sh.Out, "%s is deleted, and %s canceled\n", c.Queue, terminal.Plural(result.Canceled, "delivery is", "deliveries are"))
+			fmt.Fprintf(sh.Out, "%s is deleted, and %s canceled\n", c.Queue, phrase.Plural(result.Canceled, "delivery is", "deliveries are"))
 		}
 	}).Show(sh, api, http.MethodDelete, route, nil)
 	if errors.Is(err, client.ErrConflict) && !c.Cancel {

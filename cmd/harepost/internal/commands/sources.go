@@ -14,6 +14,7 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/view"
 	"github.com/harepost/harepost/internal/nearest"
 	"github.com/harepost/harepost/internal/outbox"
+	"github.com/harepost/harepost/internal/phrase"
 )
 
 // OutboxCmd implements "harepost outbox".
@@ -49,7 +50,7 @@ var sourcesRoute = remote.At("/v1/sources")
 var sourceView = view.View[client.Source]{
 	Columns: []string{"SOURCE", "STATE", "LAG", "PENDING", "REFUSED", "ACCOUNT", "ADDRESS"},
 	Row: func(_ terminal.Painter, s client.Source) []terminal.Cell {
-		return terminal.Cells(s.Name, s.State, lagText(&s), pendingText(&s), terminal.CountText(s.Refused), cmp.Or(s.AccountName, "-"), cmp.Or(s.Address, "-"))
+		return terminal.Cells(s.Name, s.State, lagText(&s), pendingText(&s), phrase.Count(s.Refused), cmp.Or(s.AccountName, "-"), cmp.Or(s.Address, "-"))
 	},
 }
 
@@ -76,7 +77,7 @@ func printSources(sh *terminal.Shell, page view.Page[client.Source]) {
 
 func pendingText(s *client.Source) string {
 	if s.PendingKnown {
-		return terminal.CountText(s.Pending)
+		return phrase.Count(s.Pending)
 	}
 	return "unknown"
 }
@@ -85,7 +86,7 @@ func lagText(s *client.Source) string {
 	if s.LagSeconds == 0 {
 		return "-"
 	}
-	return terminal.ShortDuration(time.Duration(s.LagSeconds * float64(time.Second)))
+	return phrase.Duration(time.Duration(s.LagSeconds * float64(time.Second)))
 }
 
 // troubleText says why a source fails or waits.
@@ -144,7 +145,7 @@ type sourcesRetryCmd struct {
 // Run offers the requests again.
 func (c *sourcesRetryCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	err := view.Of(func(sh *terminal.Shell, result struct{ Count int64 }) {
-		fmt.Fprintf(sh.Out, "%s offered again; `harepost sources refused %s` lists any that are still refused\n", terminal.Plural(result.Count, "request is", "requests are"), c.Name)
+		fmt.Fprintf(sh.Out, "%s offered again; `harepost sources refused %s` lists any that are still refused\n", phrase.Plural(result.Count, "request is", "requests are"), c.Name)
 	}).Show(sh, api, http.MethodPost, c.refusedRoute().Sub("/retry"), nil)
 	if errors.Is(err, client.ErrNotFound) {
 		_, unknown := c.find(sh, api)
@@ -164,7 +165,7 @@ func (c *sourcesPurgeCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	if err != nil {
 		return err
 	}
-	if err := sh.Confirm(c.Yes, fmt.Sprintf("This would permanently delete %s of %s.", terminal.Plural(s.Refused, "refused request", "refused requests"), s.Name)); err != nil {
+	if err := sh.Confirm(c.Yes, fmt.Sprintf("This would permanently delete %s of %s.", phrase.Plural(s.Refused, "refused request", "refused requests"), s.Name)); err != nil {
 		return err
 	}
 	if !c.Yes { // a source can only delete all of them
@@ -175,6 +176,6 @@ func (c *sourcesPurgeCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 		}
 	}
 	return view.Of(func(sh *terminal.Shell, result struct{ Count int64 }) {
-		fmt.Fprintf(sh.Out, "%s deleted\n", terminal.Plural(result.Count, "request is", "requests are"))
+		fmt.Fprintf(sh.Out, "%s deleted\n", phrase.Plural(result.Count, "request is", "requests are"))
 	}).Show(sh, api, http.MethodDelete, c.refusedRoute(), nil)
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/remote"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 	"github.com/harepost/harepost/internal/condition"
+	"github.com/harepost/harepost/internal/phrase"
 	"github.com/harepost/harepost/internal/weburl"
 )
 
@@ -178,7 +179,7 @@ func (s *survey) printRows(w io.Writer) {
 		row("credentials", "none: set HAREPOST_API_KEY or HAREPOST_ADMIN_TOKEN")
 	}
 	if d := s.LastDay; d != nil {
-		count := func(n int64, what string) string { return terminal.CountText(n) + " " + what }
+		count := func(n int64, what string) string { return phrase.Count(n) + " " + what }
 		scope := ""
 		if d.AccountID == "" {
 			scope = "in all accounts"

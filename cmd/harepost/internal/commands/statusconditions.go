@@ -66,9 +66,9 @@ func (s *survey) readConditions() error {
 		if total <= listed[k.Kind] {
 			continue
 		}
-		text, command := totalText(k.Title, k.Kind, terminal.CountText(int64(total))), ""
+		text, command := totalText(k.Title, k.Kind, phrase.Count(int64(total))), ""
 		if k.Kind == s.kind {
-			text += fmt.Sprintf("; these are the newest %s", terminal.CountText(int64(listed[k.Kind])))
+			text += fmt.Sprintf("; these are the newest %s", phrase.Count(int64(listed[k.Kind])))
 		} else {
 			command = s.forAccount(condition.Command("status --kind", k.Kind))
 		}

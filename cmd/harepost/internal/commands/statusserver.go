@@ -8,9 +8,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 	"github.com/harepost/harepost/internal/apicode"
 	"github.com/harepost/harepost/internal/condition"
+	"github.com/harepost/harepost/internal/phrase"
 )
 
 const (
@@ -54,9 +54,9 @@ func (s *survey) addWithheld(subject, path string) {
 // checkClock compares the date of a response with the local times before and after its request.
 func (s *survey) checkClock(date, asked, received time.Time) {
 	if behind := asked.Sub(date); behind > maxClockSkew {
-		s.addWarning("clock", "", "The server's clock is %s behind this machine's; receivers refuse signatures with a wrong time.", terminal.ShortDuration(behind))
+		s.addWarning("clock", "", "The server's clock is %s behind this machine's; receivers refuse signatures with a wrong time.", phrase.Duration(behind))
 	} else if ahead := date.Sub(received); ahead > maxClockSkew {
-		s.addWarning("clock", "", "The server's clock is %s ahead of this machine's; receivers refuse signatures with a wrong time.", terminal.ShortDuration(ahead))
+		s.addWarning("clock", "", "The server's clock is %s ahead of this machine's; receivers refuse signatures with a wrong time.", phrase.Duration(ahead))
 	}
 }
 

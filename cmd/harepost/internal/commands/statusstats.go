@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+	"github.com/harepost/harepost/internal/phrase"
 )
 
 type statusDay struct {
@@ -29,12 +30,12 @@ type statusDisk struct {
 
 // facts returns the parts of the report's row.
 func (d *statusDisk) facts() []string {
-	facts := []string{terminal.BytesText(d.DataBytes)}
+	facts := []string{phrase.Bytes(d.DataBytes)}
 	if d.LimitBytes != nil {
-		facts = append(facts, "limited to "+terminal.BytesText(*d.LimitBytes))
+		facts = append(facts, "limited to "+phrase.Bytes(*d.LimitBytes))
 	}
 	if d.FreeBytes != nil {
-		facts = append(facts, terminal.BytesText(*d.FreeBytes)+" free on the disk")
+		facts = append(facts, phrase.Bytes(*d.FreeBytes)+" free on the disk")
 	}
 	return facts
 }
@@ -45,7 +46,7 @@ func (d *statusDisk) growthFacts(now time.Time) []string {
 	if f == nil {
 		return []string{"not measured yet"}
 	}
-	measured := " in the last " + terminal.ShortDuration(time.Duration(f.MeasuredSeconds)*time.Second)
+	measured := " in the last " + phrase.Duration(time.Duration(f.MeasuredSeconds)*time.Second)
 	if f.BytesPerDay == 0 && f.FullAt == nil {
 		return []string{"none" + measured}
 	}
@@ -53,7 +54,7 @@ func (d *statusDisk) growthFacts(now time.Time) []string {
 	if f.FullAt != nil {
 		result = "but the disk would be full at " + terminal.MomentText(f.FullAt, now)
 	}
-	return []string{terminal.BytesText(f.BytesPerDay) + " a day" + measured, "levels off at " + terminal.BytesText(f.LevelBytes), result}
+	return []string{phrase.Bytes(f.BytesPerDay) + " a day" + measured, "levels off at " + phrase.Bytes(f.LevelBytes), result}
 }
 
 // statusBackups is the part of GET /v1/stats about scheduled backups.
@@ -102,10 +103,10 @@ func (r *statusRestore) facts(now time.Time) []string {
 func (b *statusBackups) facts(now time.Time) []string {
 	last, place, next := "none known", "in "+b.Target, "next "+terminal.MomentText(&b.NextAt, now)
 	if b.OtherStores > 0 {
-		place += " beside " + terminal.Plural(b.OtherStores, "other store", "other stores")
+		place += " beside " + phrase.Plural(b.OtherStores, "other store", "other stores")
 	}
 	if b.Last != nil {
-		last = terminal.MomentText(&b.Last.CreatedAt, now) + ", " + terminal.BytesText(b.Last.Bytes)
+		last = terminal.MomentText(&b.Last.CreatedAt, now) + ", " + phrase.Bytes(b.Last.Bytes)
 	}
 	if !b.NextBy.IsZero() {
 		next = "next at the latest " + terminal.MomentText(&b.NextBy, now)

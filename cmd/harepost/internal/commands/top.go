@@ -13,6 +13,7 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/remote"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 	"github.com/harepost/harepost/cmd/harepost/internal/view"
+	"github.com/harepost/harepost/internal/phrase"
 	"github.com/harepost/harepost/internal/weburl"
 )
 
@@ -130,8 +131,8 @@ func topFrame(p terminal.Painter, width int, url string, now time.Time, list []c
 		pending += list[i].Pending
 		inFlight += list[i].InFlight
 	}
-	shown := terminal.Plural(len(list), "destination", "destinations") // the server does not report the total
-	head := fmt.Sprintf("%s  %s  %s: %s pending, %s in flight", now.Format(time.TimeOnly), url, shown, terminal.CountText(pending), terminal.CountText(int64(inFlight)))
+	shown := phrase.Plural(len(list), "destination", "destinations") // the server does not report the total
+	head := fmt.Sprintf("%s  %s  %s: %s pending, %s in flight", now.Format(time.TimeOnly), url, shown, phrase.Count(pending), phrase.Count(int64(inFlight)))
 	if width > 0 && utf8.RuneCountInString(head) > width {
 		head = string([]rune(head)[:width])
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/harepost/harepost/client"
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+	"github.com/harepost/harepost/internal/phrase"
 )
 
 const (
@@ -176,7 +177,7 @@ func (d *clusterDemo) killLeader(leader *harness.Server) error {
 		}
 	})
 	fmt.Fprintf(d.sh.Out, "\n   %s is the new leader. Sends paused for %s, deliveries for %s.\n   %d requests failed and %d got no response; each was retried with its idempotency key.\n",
-		d.p.Bold(next.ID), d.p.Bold(terminal.ShortDuration(longestPause(killed, accepted))), d.p.Bold(terminal.ShortDuration(longestPause(killed, arrived))),
+		d.p.Bold(next.ID), d.p.Bold(phrase.Duration(longestPause(killed, accepted))), d.p.Bold(phrase.Duration(longestPause(killed, arrived))),
 		d.refused.Load()-refused, d.noResponse.Load()-noResponse)
 	return nil
 }
@@ -204,7 +205,7 @@ func (d *clusterDemo) restart(n *harness.Server) error {
 	if err := d.cluster.CaughtUp(ctx); err != nil {
 		return err
 	}
-	fmt.Fprintf(d.sh.Out, "   %s has caught up in %s\n", d.p.Bold(n.ID), terminal.ShortDuration(time.Since(began)))
+	fmt.Fprintf(d.sh.Out, "   %s has caught up in %s\n", d.p.Bold(n.ID), phrase.Duration(time.Since(began)))
 	return nil
 }
 
@@ -218,14 +219,14 @@ func (d *clusterDemo) count() error {
 	})
 	accepted, arrived, again := d.tally()
 	fmt.Fprintf(d.sh.Out, "\n%s   accepted %s, arrived %s, duplicates %d\n", d.p.Bold("4  Result"),
-		terminal.CountText(int64(accepted)), terminal.CountText(int64(arrived)), again)
+		phrase.Count(int64(accepted)), phrase.Count(int64(arrived)), again)
 	if err != nil {
 		return fmt.Errorf("%d accepted sends have not arrived: %w", accepted-arrived, err)
 	}
 	if problems, examples := d.ledger.Problems(); problems > 0 {
 		return fmt.Errorf("%d deliveries differ from their sends: %s", problems, examples[0])
 	}
-	fmt.Fprintf(d.sh.Out, "\n%s in %s\n\n", d.p.Green("Every accepted send was delivered"), terminal.ShortDuration(d.ledger.Now()))
+	fmt.Fprintf(d.sh.Out, "\n%s in %s\n\n", d.p.Green("Every accepted send was delivered"), phrase.Duration(d.ledger.Now()))
 	return nil
 }
 

@@ -20,6 +20,7 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/internal/osfile"
+	"github.com/harepost/harepost/internal/phrase"
 )
 
 // deliveryTimeout limits the wait for one delivery. The slowest normally takes under a second.
@@ -274,7 +275,7 @@ func (s *serverDemo) playScene(number int, sc scene) error {
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(out, "   POST /v1/send   202 in %s, synced to disk   %s\n", terminal.ShortDuration(time.Since(sentAt)), receipt.QueueID)
+	fmt.Fprintf(out, "   POST /v1/send   202 in %s, synced to disk   %s\n", phrase.Duration(time.Since(sentAt)), receipt.QueueID)
 	ctx, cancel := context.WithTimeout(s.sh.Ctx, deliveryTimeout)
 	defer cancel()
 	d, err := s.api.WaitDelivery(ctx, client.Delivery{QueueID: receipt.QueueID, Status: receipt.Status})
@@ -323,7 +324,7 @@ func (s *serverDemo) printScene(d client.Delivery, requests []*listen.Request, s
 	p := terminal.PainterFor(s.sh.Out)
 	t := terminal.NewTable("ATTEMPT", "ARRIVED AFTER", "OUTCOME", "STATUS", "ERROR")
 	for i, a := range d.Attempts {
-		t.Add(terminal.Plain(fmt.Sprint(a.Attempt)), terminal.Plain(terminal.ShortDuration(requests[i].At.Sub(sentAt))), terminal.Painted(a.Outcome, p.Status),
+		t.Add(terminal.Plain(fmt.Sprint(a.Attempt)), terminal.Plain(phrase.Duration(requests[i].At.Sub(sentAt))), terminal.Painted(a.Outcome, p.Status),
 			terminal.Plain(terminal.StatusText(a.HTTPStatus)), terminal.Painted(terminal.ErrorText(a.Error), p.Dim))
 	}
 	t.Write(s.sh.Out, p, "   ")

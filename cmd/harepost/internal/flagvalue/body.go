@@ -5,7 +5,7 @@ import (
 	"io"
 	"os"
 
-	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+	"github.com/harepost/harepost/internal/phrase"
 )
 
 // maxBodyBytes limits the size of a body read from a file. It is above any server's limit.
@@ -26,7 +26,7 @@ func ReadBody(in io.Reader, flag, name string) (string, error) {
 		return "", fmt.Errorf("%s: %w", flag, err)
 	}
 	if len(b) > maxBodyBytes {
-		return "", fmt.Errorf("%s: more than %s", flag, terminal.BytesText(maxBodyBytes))
+		return "", fmt.Errorf("%s: more than %s", flag, phrase.Bytes(maxBodyBytes))
 	}
 	return string(b), nil
 }

@@ -18,7 +18,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+	"github.com/harepost/harepost/internal/phrase"
 	"github.com/harepost/harepost/internal/weburl"
 )
 
@@ -145,7 +145,7 @@ func (f *forwarder) exchange(ctx context.Context, r *Request) (httpResponse, err
 		return httpResponse{}, fmt.Errorf("read the response: %w", err)
 	}
 	if len(body) > defaultMaxBodyBytes {
-		return httpResponse{}, fmt.Errorf("the response is larger than %s", terminal.BytesText(defaultMaxBodyBytes))
+		return httpResponse{}, fmt.Errorf("the response is larger than %s", phrase.Bytes(defaultMaxBodyBytes))
 	}
 	header := endToEnd(resp.Header)
 	header.Set("Content-Length", strconv.Itoa(len(body)))

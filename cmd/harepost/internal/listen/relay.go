@@ -15,7 +15,9 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/internal/apicall"
+	"github.com/harepost/harepost/internal/phrase"
 	"github.com/harepost/harepost/internal/provider"
+	"github.com/harepost/harepost/internal/wake"
 )
 
 const (
@@ -68,7 +70,7 @@ func (c *Cmd) relay(sh *terminal.Shell) (err error) {
 	case err != nil:
 		return r.explain(err)
 	case r.failed > 0:
-		return exit.With(exit.Failed, fmt.Errorf("listen: the local server did not accept %s", terminal.Plural(r.failed, "message", "messages")))
+		return exit.With(exit.Failed, fmt.Errorf("listen: the local server did not accept %s", phrase.Plural(r.failed, "message", "messages")))
 	}
 	return nil
 }
@@ -170,7 +172,7 @@ func (r *relay) start(ctx context.Context) (earlier []message, err error) {
 		if err == nil && isNew {
 			r.note("The new consumer %s starts with the next message.", f.consumer)
 		} else if err == nil {
-			r.note("The consumer %s resumes, with %s waiting.", f.consumer, terminal.Plural(waiting, "message", "messages"))
+			r.note("The consumer %s resumes, with %s waiting.", f.consumer, phrase.Plural(waiting, "message", "messages"))
 		}
 		return nil, err
 	}
@@ -180,13 +182,13 @@ func (r *relay) start(ctx context.Context) (earlier []message, err error) {
 		return nil, err
 	}
 	if len(earlier) > 0 {
-		r.note("First come %s from before the polling endpoint. Any scheduled ones among them come now.", terminal.Plural(len(earlier), "message", "messages"))
+		r.note("First come %s from before the polling endpoint. Any scheduled ones among them come now.", phrase.Plural(len(earlier), "message", "messages"))
 	}
 	p, err := f.locate(ctx, f.consumer)
 	if err != nil {
 		return nil, err
 	} else if p != nil && p.Waiting > 0 && p.OldestAt.Before(since) {
-		r.note("The consumer %s is further back than --since, and resumes with %s waiting.", f.consumer, terminal.Plural(p.Waiting, "message", "messages"))
+		r.note("The consumer %s is further back than --since, and resumes with %s waiting.", f.consumer, phrase.Plural(p.Waiting, "message", "messages"))
 		return earlier, nil
 	}
 	if err = f.seek(ctx, since); err == nil {
@@ -214,11 +216,11 @@ func (r *relay) forwardPage(ctx context.Context) error {
 	case err != nil:
 		return err
 	case p.Missed > 0:
-		r.note("Missed %s, which the server's retention has dropped.", terminal.Plural(p.Missed, "message", "messages"))
+		r.note("Missed %s, which the server's retention has dropped.", phrase.Plural(p.Missed, "message", "messages"))
 	case p.IsLeased:
 		r.note("Another program holds the messages of the consumer %s: stop it, or choose another --consumer.", r.feed.consumer)
 	case len(p.Data) == 0 && p.Done: // a server that shuts down lets no poll wait
-		apicall.Wait(ctx, firstRetryDelay-time.Since(began))
+		_ = wake.After(ctx, firstRetryDelay-time.Since(began))
 	}
 	if err := r.noteMove(ctx, &p); err != nil {
 		return err
@@ -314,7 +316,7 @@ func (r *relay) deliver(ctx context.Context, m *message) error {
 		if isAway && number == maxAttempts {
 			r.note("Waiting for the handler behind %s, and no message is lost meanwhile. To skip this one, stop with Ctrl-C and run: %s", r.local.to.Host, r.skipCommand(m))
 		}
-		apicall.Wait(ctx, apicall.Backoff(firstAttemptDelay, maxRetryDelay, number-1))
+		_ = wake.After(ctx, apicall.Backoff(firstAttemptDelay, maxRetryDelay, number-1))
 		number++
 		if err != nil {
 			r.awaitLocal(ctx)
@@ -383,7 +385,7 @@ func (r *relay) awaitLocal(ctx context.Context) {
 		return
 	}
 	r.note("Waiting for %s, and no message is lost meanwhile: %s", r.local.to.Host, err)
-	for err != nil && apicall.Wait(ctx, firstRetryDelay) {
+	for err != nil && wake.After(ctx, firstRetryDelay) == nil {
 		err = r.local.probe(ctx)
 	}
 }

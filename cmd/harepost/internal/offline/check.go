@@ -17,6 +17,7 @@ import (
 	"github.com/harepost/harepost/engine/backups"
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/internal/osfile"
+	"github.com/harepost/harepost/internal/phrase"
 	"github.com/harepost/harepost/wal"
 )
 
@@ -180,7 +181,7 @@ func reportLog(v wal.Report) logReport {
 func (r CheckReport) print(sh *terminal.Shell) {
 	out, p := sh.Out, terminal.PainterFor(sh.Out)
 	fmt.Fprintf(out, "%s\n\n", p.Bold(r.DataDir))
-	entries := fmt.Sprintf("entries %d to %d in %s", r.Log.First, r.Log.Last, terminal.Plural(r.Log.Frames, "frame", "frames"))
+	entries := fmt.Sprintf("entries %d to %d in %s", r.Log.First, r.Log.Last, phrase.Plural(r.Log.Frames, "frame", "frames"))
 	if r.Log.Last == 0 {
 		entries = "no entries"
 	}
@@ -196,7 +197,7 @@ func (r CheckReport) print(sh *terminal.Shell) {
 			first, last = "-", "-"
 		}
 		t.Add(terminal.Plain(s.Name), terminal.Plain(first), terminal.Plain(last), terminal.Plain(fmt.Sprint(s.Frames)),
-			terminal.Plain(fmt.Sprint(s.Entries)), terminal.Plain(terminal.BytesText(s.Used)), terminal.Plain(terminal.BytesText(s.Bytes)))
+			terminal.Plain(fmt.Sprint(s.Entries)), terminal.Plain(phrase.Bytes(s.Used)), terminal.Plain(phrase.Bytes(s.Bytes)))
 	}
 	t.Write(out, p, "")
 	fmt.Fprintln(out)
@@ -219,7 +220,7 @@ func (r CheckReport) printNotes(sh *terminal.Shell) {
 	}
 	if r.Log.Unproven > 0 {
 		fmt.Fprintf(sh.Out, "note: %s of the last write may not be synced; the next start copies and syncs that write\n",
-			terminal.Plural(r.Log.Unproven, "entry", "entries"))
+			phrase.Plural(r.Log.Unproven, "entry", "entries"))
 	}
 	if r.Log.Failure != "" {
 		fmt.Fprintf(sh.Out, "note: the log recorded a failure: %s\n", terminal.Printable(r.Log.Failure))

@@ -12,6 +12,7 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 	"github.com/harepost/harepost/engine/backup"
 	"github.com/harepost/harepost/engine/state"
+	"github.com/harepost/harepost/internal/phrase"
 )
 
 // A BackupReport is the result of checking a backup.
@@ -109,7 +110,7 @@ func (r BackupReport) print(sh *terminal.Shell) {
 		return
 	}
 	fmt.Fprintf(sh.Out, "%s\n\n%s in %d files, as of log index %d, taken %s by harepost %s\n", p.Bold(r.File),
-		terminal.BytesText(r.Bytes), r.Files, r.Manifest.Index, r.Manifest.CreatedAt.Format(time.RFC3339), r.Manifest.Version)
+		phrase.Bytes(r.Bytes), r.Files, r.Manifest.Index, r.Manifest.CreatedAt.Format(time.RFC3339), r.Manifest.Version)
 	r.State.print(sh)
 	if to := r.Shipped; to != nil {
 		to.print(sh, &r.Manifest)

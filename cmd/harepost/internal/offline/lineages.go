@@ -6,6 +6,7 @@ import (
 
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 	"github.com/harepost/harepost/engine/backups"
+	"github.com/harepost/harepost/internal/phrase"
 )
 
 // LineagesCmd implements "harepost lineages".
@@ -41,7 +42,7 @@ func (c *lineagesListCmd) Run(sh *terminal.Shell) error {
 	t := terminal.NewTable("LINEAGE", "LAST WRITTEN", "BACKUPS", "SIZE", "CONTINUED", "ORIGIN")
 	for _, l := range store.Lineages() {
 		t.Add(terminal.Plain(l.ID), terminal.Plain(l.LastWrite.Format(time.RFC3339)), terminal.Plain(fmt.Sprint(l.Backups)),
-			terminal.Plain(terminal.BytesText(l.Bytes)), terminal.Plain(map[bool]string{true: "no", false: "yes"}[l.IsHead]), terminal.Plain(l.Origin))
+			terminal.Plain(phrase.Bytes(l.Bytes)), terminal.Plain(map[bool]string{true: "no", false: "yes"}[l.IsHead]), terminal.Plain(l.Origin))
 	}
 	t.Write(sh.Out, terminal.PainterFor(sh.Out), "")
 	return nil
@@ -70,7 +71,7 @@ func (c *lineagesDeleteCmd) Run(sh *terminal.Shell) error {
 	if err != nil {
 		return choiceAsUsage(err)
 	}
-	content := fmt.Sprintf("the backup timeline %s with %s and %s in all", l.ID, terminal.Plural(l.Backups, "backup", "backups"), terminal.BytesText(l.Bytes))
+	content := fmt.Sprintf("the backup timeline %s with %s and %s in all", l.ID, phrase.Plural(l.Backups, "backup", "backups"), phrase.Bytes(l.Bytes))
 	if err := sh.Confirm(c.Yes, fmt.Sprintf("This would delete %s, last written %s.", content, l.LastWrite.Format(time.RFC3339))); err != nil {
 		return err
 	}

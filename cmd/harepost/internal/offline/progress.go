@@ -9,6 +9,7 @@ import (
 
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 	"github.com/harepost/harepost/engine/backups"
+	"github.com/harepost/harepost/internal/phrase"
 )
 
 // A progress shows how far one step of a restore or a check has come.
@@ -51,7 +52,7 @@ func withRetries(ctx context.Context, stderr io.Writer) context.Context {
 		defer mu.Unlock()
 		if time.Since(noticedAt) >= noticeInterval {
 			noticedAt = time.Now()
-			fmt.Fprintf(stderr, "The bucket fails: %s. Retrying for up to %s.\n", terminal.Printable(err.Error()), terminal.ShortDuration(backups.RetryTime))
+			fmt.Fprintf(stderr, "The bucket fails: %s. Retrying for up to %s.\n", terminal.Printable(err.Error()), phrase.Duration(backups.RetryTime))
 		}
 	})
 }

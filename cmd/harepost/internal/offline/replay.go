@@ -121,7 +121,7 @@ func (r *replayer) applyBatch() error {
 		}
 	}
 	r.rebuilt = true
-	if err := r.state.Apply(r.batch, nil); err != nil {
+	if err := r.state.Apply(r.batch); err != nil {
 		return err
 	}
 	for _, e := range r.batch {

@@ -91,7 +91,7 @@ func stateWith(t *testing.T, entries []state.Entry) *state.State {
 	o := state.Options{FS: vfs.NewMem(), Logger: quiet, CacheBytes: 1 << 20, MemTableBytes: 256 << 10}
 	st, err := state.Open("state", o)
 	must.NoError(t, err)
-	must.NoError(t, errors.Join(st.Apply(slices.Clone(entries), nil), st.Flush(), st.Close()))
+	must.NoError(t, errors.Join(st.Apply(slices.Clone(entries)), st.Flush(), st.Close()))
 	st, err = state.Open("state", o)
 	must.NoError(t, err)
 	return st

@@ -7,6 +7,7 @@ import (
 
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 	"github.com/harepost/harepost/engine/backup"
+	"github.com/harepost/harepost/internal/phrase"
 )
 
 // A RestoreReport is the result of a restore. Its own fields describe the backup.
@@ -33,10 +34,10 @@ const maxUndoneLines = 50
 
 func (r *RestoreReport) print(sh *terminal.Shell, dir string) {
 	fmt.Fprintf(sh.Out, "%s  %s in %d files, as of log index %d, taken %s\n", terminal.PainterFor(sh.Out).Bold(dir),
-		terminal.BytesText(r.bytes), r.files, r.Index, r.CreatedAt.Format(time.RFC3339))
+		phrase.Bytes(r.bytes), r.files, r.Index, r.CreatedAt.Format(time.RFC3339))
 	r.Restored.print(sh, &r.Manifest)
 	if undone := r.Restored.Undone; len(undone) > 0 {
-		fmt.Fprintf(sh.Out, "This undoes %s. Repeat those that should hold:\n", terminal.Plural(len(undone), "erasure or revocation", "erasures or revocations"))
+		fmt.Fprintf(sh.Out, "This undoes %s. Repeat those that should hold:\n", phrase.Plural(len(undone), "erasure or revocation", "erasures or revocations"))
 		for _, u := range undone[:min(len(undone), maxUndoneLines)] {
 			if u.AppID == u.ID {
 				u.AppID = ""

@@ -148,7 +148,7 @@ func (r restoration) apply(ctx context.Context, st *state.State, log *backups.Lo
 	size := 0
 	add := func(index uint64, cmd []byte) error {
 		if size >= batchBytes && index != batch[len(batch)-1].Index { // the commands of an entry go together
-			if err := errors.Join(ctx.Err(), st.Apply(batch, nil)); err != nil {
+			if err := errors.Join(ctx.Err(), st.Apply(batch)); err != nil {
 				return err
 			}
 			progress(st.Applied())
@@ -168,7 +168,7 @@ func (r restoration) apply(ctx context.Context, st *state.State, log *backups.Lo
 	if asCopy { // an earlier release would deliver from it
 		batch = append(batch, state.Entry{Index: last + 1, Command: command.AppendUseProtocol(nil, copyProtocol, copyRelease)})
 	}
-	if err := st.Apply(batch, nil); err != nil {
+	if err := st.Apply(batch); err != nil {
 		return err
 	}
 	if err := st.Settle(); err != nil {

@@ -10,9 +10,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 	"github.com/harepost/harepost/internal/localdir"
 	"github.com/harepost/harepost/internal/osfile"
+	"github.com/harepost/harepost/internal/phrase"
 )
 
 // A tempPlace is a directory for the copy of a backup that cannot be read in place.
@@ -44,7 +44,7 @@ func (p tempPlace) checkSpace(bytes int64) error {
 		bytes += spare
 	}
 	if known && free < bytes {
-		return fmt.Errorf("%s has %s free, but needs %s", p.dir, terminal.BytesText(free), terminal.BytesText(bytes))
+		return fmt.Errorf("%s has %s free, but needs %s", p.dir, phrase.Bytes(free), phrase.Bytes(bytes))
 	}
 	return nil
 }

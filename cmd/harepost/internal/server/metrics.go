@@ -8,7 +8,7 @@ import (
 	"github.com/VictoriaMetrics/metrics"
 
 	"github.com/harepost/harepost/api"
-	"github.com/harepost/harepost/internal/metricdoc"
+	"github.com/harepost/harepost/internal/phrase"
 	"github.com/harepost/harepost/internal/timezone"
 )
 
@@ -20,7 +20,7 @@ func (srv *Server) writeMetrics(w io.Writer) {
 	srv.memory.writeMetrics(w)
 	srv.traces.WriteMetrics(w)
 	rules := timezone.Current()
-	fmt.Fprintf(w, "harepost_zone_rules_info{version=%s,origin=%s} 1\n", metricdoc.Label(rules.Version), metricdoc.Label(rules.Origin))
+	fmt.Fprintf(w, "harepost_zone_rules_info{version=%s,origin=%s} 1\n", phrase.MetricLabel(rules.Version), phrase.MetricLabel(rules.Origin))
 	if srv.backups != nil {
 		srv.backups.WriteMetrics(w)
 	}
@@ -55,9 +55,9 @@ func writeClusterMetrics(w io.Writer, s *api.ClusterStatus) {
 	fmt.Fprintf(w, "harepost_cluster_members %d\n", len(s.Members))
 	for _, m := range s.Members {
 		if m.Known && m.ID != s.Node {
-			fmt.Fprintf(w, "harepost_cluster_peer_reachable{node=%s} %d\n", metricdoc.Label(m.ID), flag(m.Reachable))
-			fmt.Fprintf(w, "harepost_cluster_peer_lag_entries{node=%s} %d\n", metricdoc.Label(m.ID), m.LagEntries)
-			fmt.Fprintf(w, "harepost_cluster_peer_lag_bytes{node=%s} %d\n", metricdoc.Label(m.ID), m.LagBytes)
+			fmt.Fprintf(w, "harepost_cluster_peer_reachable{node=%s} %d\n", phrase.MetricLabel(m.ID), flag(m.Reachable))
+			fmt.Fprintf(w, "harepost_cluster_peer_lag_entries{node=%s} %d\n", phrase.MetricLabel(m.ID), m.LagEntries)
+			fmt.Fprintf(w, "harepost_cluster_peer_lag_bytes{node=%s} %d\n", phrase.MetricLabel(m.ID), m.LagBytes)
 		}
 	}
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/remote"
 	"github.com/harepost/harepost/cmd/harepost/internal/svixapi"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+	"github.com/harepost/harepost/internal/phrase"
 )
 
 // What "servers sync" does about a difference.
@@ -113,7 +114,7 @@ func (p *accountPlan) compareSettings(want, has *accountSettings) error {
 	if want.signingSecret != has.signingSecret {
 		detail := "the same as the original's"
 		if !p.isNew {
-			detail = "differs; the present one also signs for " + terminal.ShortDuration(p.overlap)
+			detail = "differs; the present one also signs for " + phrase.Duration(p.overlap)
 		}
 		p.write(true, "signing secret", detail, func(ctx context.Context, a *account) error {
 			_, err := a.SetSigningSecret(ctx, want.signingSecret, p.overlap)

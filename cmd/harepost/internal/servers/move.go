@@ -9,6 +9,7 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/cmd/harepost/internal/sviximport"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+	"github.com/harepost/harepost/internal/phrase"
 )
 
 type moveCmd struct {
@@ -100,7 +101,7 @@ func (c *moveCmd) Run(sh *terminal.Shell) (err error) {
 	case err != nil:
 		return to.explain(err)
 	case len(result.Problems) > 0:
-		return fmt.Errorf("the move is not finished: %s your attention", terminal.Plural(len(result.Problems), "problem needs", "problems need"))
+		return fmt.Errorf("the move is not finished: %s your attention", phrase.Plural(len(result.Problems), "problem needs", "problems need"))
 	}
 	return nil
 }
@@ -129,7 +130,7 @@ func (c *moveCmd) print(sh *terminal.Shell, r *sviximport.MoveResult, o *sviximp
 	case sviximport.Draining:
 		text = fmt.Sprintf("Only %s accepts the messages of %s. Run this command again to finish the move.", o.To.Name, c.App)
 	default:
-		text = fmt.Sprintf("%s has moved to %s. %s keeps its history, and has %s to finish.", c.App, o.To.Name, o.From.Name, terminal.Plural(r.Pending, "delivery", "deliveries"))
+		text = fmt.Sprintf("%s has moved to %s. %s keeps its history, and has %s to finish.", c.App, o.To.Name, o.From.Name, phrase.Plural(r.Pending, "delivery", "deliveries"))
 	}
 	if len(r.Held) > 0 {
 		text += " Until then the new server keeps the messages for " + strings.Join(r.Held, ", ") + "."

@@ -17,6 +17,7 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/internal/orgid"
+	"github.com/harepost/harepost/internal/phrase"
 )
 
 type syncCmd struct {
@@ -82,7 +83,7 @@ func (c *syncCmd) Run(sh *terminal.Shell) error {
 		r.print(sh.Err)
 	}
 	if writes > 0 && !c.DryRun {
-		if err := sh.Confirm(c.Yes, fmt.Sprintf("This would make %s on %s.", terminal.Plural(writes, "change", "changes"), to)); err != nil {
+		if err := sh.Confirm(c.Yes, fmt.Sprintf("This would make %s on %s.", phrase.Plural(writes, "change", "changes"), to)); err != nil {
 			return err
 		}
 		for i := 0; i < len(plans) && err == nil; i++ {
@@ -95,7 +96,7 @@ func (c *syncCmd) Run(sh *terminal.Shell) error {
 		r.printResult(sh.Out, writes)
 	}
 	if left := r.count(func(d *difference) bool { return d.Action == actionManual || d.Error != "" }); err == nil && left > 0 {
-		return fmt.Errorf("%s your attention; run this again afterwards", terminal.Plural(left, "difference needs", "differences need"))
+		return fmt.Errorf("%s your attention; run this again afterwards", phrase.Plural(left, "difference needs", "differences need"))
 	}
 	return err
 }
@@ -249,5 +250,5 @@ func (r *SyncReport) printResult(w io.Writer, writes int) {
 			fmt.Fprintln(w, terminal.Printable(fmt.Sprintf("Next: %s, %s: %s: %s", d.Account, d.Setting, d.Detail, d.Command)))
 		}
 	}
-	fmt.Fprintf(w, "Made %d of %s on %s.\n", r.count(func(d *difference) bool { return d.Done }), terminal.Plural(writes, "change", "changes"), r.To)
+	fmt.Fprintf(w, "Made %d of %s on %s.\n", r.count(func(d *difference) bool { return d.Done }), phrase.Plural(writes, "change", "changes"), r.To)
 }

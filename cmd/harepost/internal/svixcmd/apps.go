@@ -11,6 +11,7 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/svixapi"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 	"github.com/harepost/harepost/cmd/harepost/internal/view"
+	"github.com/harepost/harepost/internal/phrase"
 )
 
 // AppsCmd implements "harepost apps".
@@ -60,7 +61,7 @@ func (a appFlags) fields(sh *terminal.Shell) (fields, error) {
 
 func printRate(sh *terminal.Shell, rate int) {
 	if rate > 0 {
-		terminal.PrintField(sh, "rate", terminal.CountText(int64(rate))+"/s")
+		terminal.PrintField(sh, "rate", phrase.Count(int64(rate))+"/s")
 	}
 }
 

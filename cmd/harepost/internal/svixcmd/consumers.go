@@ -15,6 +15,7 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 	"github.com/harepost/harepost/cmd/harepost/internal/view"
 	"github.com/harepost/harepost/internal/nearest"
+	"github.com/harepost/harepost/internal/phrase"
 )
 
 // ConsumersCmd implements "harepost consumers".
@@ -63,7 +64,7 @@ var consumerView = view.View[consumer]{
 	Optional: []string{"OLDEST", "KEPT UNTIL"},
 	Row: func(_ terminal.Painter, c consumer) []terminal.Cell {
 		return []terminal.Cell{
-			cell(c.Name), cell(terminal.CountText(c.Waiting)), cell(terminal.CountText(c.Missed)), timeCell(c.OldestAt), timeCell(c.DropsAt), timeCell(c.ConfirmedAt),
+			cell(c.Name), cell(phrase.Count(c.Waiting)), cell(phrase.Count(c.Missed)), timeCell(c.OldestAt), timeCell(c.DropsAt), timeCell(c.ConfirmedAt),
 		}
 	},
 }
@@ -92,7 +93,7 @@ func (c *consumersListCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 		consumerView.PrintTable(sh, list.Data)
 		if len(list.Data) == 0 {
 			fmt.Fprintf(sh.Err, "There is no consumer yet. The first would get %s, with the token from: %s\n",
-				terminal.Plural(list.Stored, "message", "messages"), c.command("consumers token", c.App, c.Endpoint))
+				phrase.Plural(list.Stored, "message", "messages"), c.command("consumers token", c.App, c.Endpoint))
 		}
 	}).Show(sh, api, http.MethodGet, c.consumersRoute(), nil)
 }
@@ -136,9 +137,9 @@ func (c *consumersSeekCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	return view.Of(func(sh *terminal.Shell, _ struct{}) {
 		text := fmt.Sprintf("%s is %s %s", c.Consumer, done, terminal.TimeText(&since))
 		if after, _ := c.readConsumers(sh, api); after.find(c.Consumer) != nil { // the move has succeeded either way
-			text += ", and " + terminal.Plural(after.find(c.Consumer).Waiting, "message waits", "messages wait")
+			text += ", and " + phrase.Plural(after.find(c.Consumer).Waiting, "message waits", "messages wait")
 			if old, now := before.find(c.Consumer), after.find(c.Consumer); old != nil && old.Waiting > now.Waiting {
-				view.Warn(sh, "that is forward, and skips "+terminal.Plural(old.Waiting-now.Waiting, "unread message", "unread messages")+": seek to an earlier time to undo it")
+				view.Warn(sh, "that is forward, and skips "+phrase.Plural(old.Waiting-now.Waiting, "unread message", "unread messages")+": seek to an earlier time to undo it")
 			}
 		}
 		fmt.Fprintln(sh.Out, terminal.Printable(text))
@@ -160,7 +161,7 @@ func (c *consumersDeleteCmd) Run(sh *terminal.Shell, api *remote.Session) error 
 		return c.notFound(cmp.Or(nearest.Question(nearest.Names(string(c.Consumer), list.names())), "; run: "+c.command("consumers list", c.App, c.Endpoint)))
 	}
 	if err := c.confirm(sh, "This would delete the position of %s. If it polled again, it could get all %s again.",
-		c.Consumer, terminal.Plural(list.Stored, "stored message", "stored messages")); err != nil {
+		c.Consumer, phrase.Plural(list.Stored, "stored message", "stored messages")); err != nil {
 		return err
 	}
 	return view.Line("%s is deleted", c.Consumer).Show(sh, api, http.MethodDelete, c.consumersRoute().Item(string(c.Consumer)), nil)
@@ -187,7 +188,7 @@ func (c *consumersTokenCmd) Run(sh *terminal.Shell, api *remote.Session, parsed 
 		}
 		fmt.Fprintln(sh.Out, terminal.Printable(t.Token))
 		if c.Rotate && c.Grace > 0 {
-			fmt.Fprintf(sh.Err, "The old token works for %s more. Update the consumers before then.\n", terminal.ShortDuration(c.Grace))
+			fmt.Fprintf(sh.Err, "The old token works for %s more. Update the consumers before then.\n", phrase.Duration(c.Grace))
 		}
 	})
 	if !c.Rotate && remote.IsGiven(parsed, "grace") {

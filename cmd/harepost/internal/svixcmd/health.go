@@ -7,6 +7,7 @@ import (
 
 	"github.com/harepost/harepost/client"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+	"github.com/harepost/harepost/internal/phrase"
 )
 
 // healthCell summarizes an endpoint's health. h is nil if the server does not report it.
@@ -30,16 +31,16 @@ func healthText(h *client.EndpointHealth) string {
 	}
 	text := h.State
 	if h.FailingSince != nil {
-		text += " for " + terminal.ShortDuration(time.Since(*h.FailingSince))
+		text += " for " + phrase.Duration(time.Since(*h.FailingSince))
 		if h.Cause != nil {
 			text += ", " + terminal.CauseText(h.Cause.Code, h.Cause.HTTPStatus)
 		}
 	}
 	if h.Late > 0 && h.FailingSince == nil {
-		text = terminal.CountText(h.Late) + " late"
+		text = phrase.Count(h.Late) + " late"
 	}
 	if h.Waiting > 0 {
-		text += ", " + terminal.CountText(h.Waiting) + " waiting"
+		text += ", " + phrase.Count(h.Waiting) + " waiting"
 	}
 	if h.Filtered > 0 {
 		text += ", filter drops all"
@@ -66,7 +67,7 @@ func printHealth(sh *terminal.Shell, h *client.EndpointHealth) {
 	case h.FailingSince != nil:
 		terminal.PrintField(sh, "health", "failing since "+terminal.MomentText(h.FailingSince, now))
 	case h.Late > 0:
-		terminal.PrintField(sh, "health", terminal.Plural(h.Late, "message is late", "messages are late")+"; see `harepost status --kind deliveries_overdue`")
+		terminal.PrintField(sh, "health", phrase.Plural(h.Late, "message is late", "messages are late")+"; see `harepost status --kind deliveries_overdue`")
 	case h.State == "healthy" && h.Cause != nil:
 		terminal.PrintField(sh, "health", "healthy, but some messages fail")
 	case h.State != "disabled":
@@ -76,10 +77,10 @@ func printHealth(sh *terminal.Shell, h *client.EndpointHealth) {
 		terminal.PrintField(sh, "last error", fmt.Sprintf("%s: %s (%s)", c.Code, c.Text, c.MessageID))
 	}
 	if h.Waiting > 0 {
-		terminal.PrintField(sh, "waiting", terminal.Plural(h.Waiting, "message", "messages"))
+		terminal.PrintField(sh, "waiting", phrase.Plural(h.Waiting, "message", "messages"))
 	}
 	if h.Filtered > 0 {
-		terminal.PrintField(sh, "filtered", "its filter has dropped the last "+terminal.Plural(h.Filtered, "message", "messages")+"; check it with `endpoints filter try`")
+		terminal.PrintField(sh, "filtered", "its filter has dropped the last "+phrase.Plural(h.Filtered, "message", "messages")+"; check it with `endpoints filter try`")
 	}
 	if h.NextAttemptAt != nil {
 		terminal.PrintField(sh, "next try", terminal.MomentText(h.NextAttemptAt, now))

@@ -14,6 +14,7 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/svixapi"
 	"github.com/harepost/harepost/cmd/harepost/internal/sviximport"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+	"github.com/harepost/harepost/internal/phrase"
 	"github.com/harepost/harepost/internal/weburl"
 )
 
@@ -110,7 +111,7 @@ func (c *importSvixCmd) Run(sh *terminal.Shell) (err error) {
 	case err != nil:
 		return destination.explain(err)
 	case len(summary.Problems) > 0:
-		return fmt.Errorf("%s your attention before you switch to Harepost", terminal.Plural(len(summary.Problems), "problem needs", "problems need"))
+		return fmt.Errorf("%s your attention before you switch to Harepost", phrase.Plural(len(summary.Problems), "problem needs", "problems need"))
 	}
 	return nil
 }

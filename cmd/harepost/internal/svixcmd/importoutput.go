@@ -8,6 +8,7 @@ import (
 
 	"github.com/harepost/harepost/cmd/harepost/internal/sviximport"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+	"github.com/harepost/harepost/internal/phrase"
 )
 
 // retryNoticeInterval limits the notices about retries, because all workers meet the same failure.
@@ -29,9 +30,9 @@ func (p *importProgress) show(t sviximport.Totals) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.line.Show("", fmt.Sprintf("import: %s, %s and %s so far",
-		terminal.Plural(t.EventTypes.Sum(), "event type", "event types"),
-		terminal.Plural(t.Apps.Sum(), "application", "applications"),
-		terminal.Plural(t.Endpoints.Sum(), "endpoint", "endpoints")), time.Now())
+		phrase.Plural(t.EventTypes.Sum(), "event type", "event types"),
+		phrase.Plural(t.Apps.Sum(), "application", "applications"),
+		phrase.Plural(t.Endpoints.Sum(), "endpoint", "endpoints")), time.Now())
 }
 
 func (p *importProgress) showRetry(server string, err error, wait time.Duration) {
@@ -40,7 +41,7 @@ func (p *importProgress) showRetry(server string, err error, wait time.Duration)
 	if time.Since(p.lastNotice) >= retryNoticeInterval {
 		p.lastNotice = time.Now()
 		p.line.Erase()
-		fmt.Fprintf(p.w, "%s: %s; retrying in %s\n", server, terminal.Printable(err.Error()), terminal.ShortDuration(wait))
+		fmt.Fprintf(p.w, "%s: %s; retrying in %s\n", server, terminal.Printable(err.Error()), phrase.Duration(wait))
 	}
 }
 
@@ -49,7 +50,7 @@ func (c *importSvixCmd) printSummary(sh *terminal.Shell, s sviximport.Summary) {
 	sviximport.PrintProblems(sh, s.Problems)
 	t := terminal.NewTable("OBJECTS", "COPIED", "KEPT", "FAILED")
 	add := func(name string, n sviximport.Counts) {
-		t.Add(cell(name), cell(terminal.CountText(n.Copied)), cell(terminal.CountText(n.Kept)), cell(terminal.CountText(n.Failed)))
+		t.Add(cell(name), cell(phrase.Count(n.Copied)), cell(phrase.Count(n.Kept)), cell(phrase.Count(n.Failed)))
 	}
 	add("event types", s.EventTypes)
 	add("applications", s.Apps)

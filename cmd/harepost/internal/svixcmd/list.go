@@ -12,6 +12,7 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/svixapi"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 	"github.com/harepost/harepost/cmd/harepost/internal/view"
+	"github.com/harepost/harepost/internal/phrase"
 )
 
 // listFlags holds the flags of commands that print a list.
@@ -104,7 +105,7 @@ func (l listing[T]) pages(sh *terminal.Shell, api *remote.Session, query url.Val
 // printScanned reports how far a search has looked. s is nil for other lists.
 func printScanned(sh *terminal.Shell, s *svixapi.Scanned) {
 	if s != nil {
-		fmt.Fprintf(sh.Err, "Searched back to %s, and examined %s.\n", terminal.TimeText(&s.Until), terminal.Plural(s.Messages, "message", "messages"))
+		fmt.Fprintf(sh.Err, "Searched back to %s, and examined %s.\n", terminal.TimeText(&s.Until), phrase.Plural(s.Messages, "message", "messages"))
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/svixapi"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 	"github.com/harepost/harepost/cmd/harepost/internal/view"
+	"github.com/harepost/harepost/internal/phrase"
 )
 
 type endpointsOrderCmd struct {
@@ -43,7 +44,7 @@ func printOrder(sh *terminal.Shell, e endpointArgs, o order) {
 		return
 	}
 	terminal.PrintField(sh, "first", first.MsgID+"  "+first.EventType)
-	state := first.State + ", " + terminal.Plural(first.Attempts, "attempt", "attempts")
+	state := first.State + ", " + phrase.Plural(first.Attempts, "attempt", "attempts")
 	if first.State == "failed" {
 		state += "; it blocks the endpoint"
 	} else if !first.NextAttempt.IsZero() {
@@ -51,7 +52,7 @@ func printOrder(sh *terminal.Shell, e endpointArgs, o order) {
 	}
 	terminal.PrintField(sh, "", state)
 	terminal.PrintField(sh, "last error", first.Error)
-	waiting := terminal.Plural(o.Waiting, "message", "messages")
+	waiting := phrase.Plural(o.Waiting, "message", "messages")
 	if !o.WaitingExact {
 		waiting = "at least " + waiting
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 	"github.com/harepost/harepost/cmd/harepost/internal/view"
 	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/internal/phrase"
 )
 
 // taskHelp ends the help of the commands that start a task.
@@ -87,9 +88,9 @@ func countTask(sh *terminal.Shell, api *remote.Session, route remote.Route, body
 	if api.JSON {
 		return terminal.PrintJSON(sh.Out, sum)
 	}
-	fmt.Fprintf(sh.Out, "This would send %s.\n", terminal.Plural(sum.Count, "message", "messages"))
+	fmt.Fprintf(sh.Out, "This would send %s.\n", phrase.Plural(sum.Count, "message", "messages"))
 	if sum.Expired > 0 {
-		fmt.Fprintf(sh.Out, "It would skip %s without a payload.\n", terminal.Plural(sum.Expired, "message", "messages"))
+		fmt.Fprintf(sh.Out, "It would skip %s without a payload.\n", phrase.Plural(sum.Expired, "message", "messages"))
 	}
 	return nil
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/remote"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 	"github.com/harepost/harepost/cmd/harepost/internal/view"
+	"github.com/harepost/harepost/internal/phrase"
 )
 
 // topFlags holds the flags of commands that print a ranking.
@@ -52,7 +53,7 @@ func appCell(app client.ApplicationName) terminal.Cell {
 var topAppView = view.View[client.TopApplication]{
 	Columns: []string{"ACCOUNT", "APPLICATION", "MESSAGES", "NAME"},
 	Row: func(_ terminal.Painter, a client.TopApplication) []terminal.Cell {
-		return []terminal.Cell{cell(a.Account.Name), appCell(a.Application), cell(terminal.CountText(a.Messages)), cell(a.Application.Name)}
+		return []terminal.Cell{cell(a.Account.Name), appCell(a.Application), cell(phrase.Count(a.Messages)), cell(a.Application.Name)}
 	},
 }
 
@@ -73,7 +74,7 @@ var failingEndpointView = view.View[client.FailingEndpoint]{
 			health = terminal.Painted(e.State, p.Status)
 		}
 		return []terminal.Cell{
-			cell(e.Account.Name), appCell(e.Application), cell(e.Endpoint.ID), cell(terminal.CountText(e.FailedAttempts)), health, cell(e.Endpoint.URL),
+			cell(e.Account.Name), appCell(e.Application), cell(e.Endpoint.ID), cell(phrase.Count(e.FailedAttempts)), health, cell(e.Endpoint.URL),
 		}
 	},
 }

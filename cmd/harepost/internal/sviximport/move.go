@@ -12,6 +12,7 @@ import (
 	"github.com/harepost/harepost/client"
 	"github.com/harepost/harepost/cmd/harepost/internal/svixapi"
 	"github.com/harepost/harepost/internal/customer"
+	"github.com/harepost/harepost/internal/wake"
 )
 
 // A Server is one side of a move.
@@ -171,17 +172,8 @@ func (m *mover) await(ctx context.Context, check func() ([]Problem, error)) erro
 			return nil
 		}
 		m.Progress(left[0].Detail, true)
-		if err := sleep(ctx, movePoll); err != nil {
+		if err := wake.After(ctx, movePoll); err != nil {
 			return err
 		}
-	}
-}
-
-func sleep(ctx context.Context, d time.Duration) error {
-	select {
-	case <-time.After(d):
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
 	}
 }

@@ -10,9 +10,9 @@ import (
 
 	"github.com/harepost/harepost/client"
 	"github.com/harepost/harepost/cmd/harepost/internal/svixapi"
-	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 	"github.com/harepost/harepost/internal/credential"
 	"github.com/harepost/harepost/internal/customer"
+	"github.com/harepost/harepost/internal/phrase"
 )
 
 // flowOf returns the name of an endpoint's destination.
@@ -170,7 +170,7 @@ func (m *mover) undrained(ctx context.Context, id string, flow *client.Destinati
 		return nil, err
 	}
 	s, again := endpointSubject(m.app.ID, e), "run this command again; until then the new server keeps the endpoint's messages"
-	p := &Problem{s, notDrained, fmt.Sprintf("the old server has %s for %s", terminal.Plural(max(stats.Pending, order.Waiting+1), "message", "messages"), id), again}
+	p := &Problem{s, notDrained, fmt.Sprintf("the old server has %s for %s", phrase.Plural(max(stats.Pending, order.Waiting+1), "message", "messages"), id), again}
 	switch {
 	case flow.Paused:
 		p.Detail, p.Action = p.Detail+", which is paused", "run `harepost destinations resume "+flowOf(id)+"` there; then "+again

@@ -7,8 +7,9 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/client"
-	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 	"github.com/harepost/harepost/internal/apicode"
+	"github.com/harepost/harepost/internal/phrase"
+	"github.com/harepost/harepost/internal/wake"
 )
 
 // sourceDelay is the time that a source gets to notice a request. It covers ten polls of the default.
@@ -30,7 +31,7 @@ func (m *mover) awaitSources(ctx context.Context) error {
 	}
 	if sources, err := m.sources(ctx); err != nil || len(sources) == 0 {
 		return err
-	} else if err := sleep(ctx, sourceDelay-time.Since(m.began)); err != nil {
+	} else if err := wake.After(ctx, sourceDelay-time.Since(m.began)); err != nil {
 		return err
 	}
 	return m.await(ctx, func() (left []Problem, _ error) {
@@ -85,7 +86,7 @@ func (m *mover) reportRefused(ctx context.Context) error {
 	counts, err := m.refusedBy(ctx)
 	for source, n := range counts {
 		m.im.report(Subject{App: m.app.ID}, refusedAtSource,
-			fmt.Sprintf("the old server's source %s has refused %s since the move, and keeps them", source, terminal.Plural(n, "message", "messages")),
+			fmt.Sprintf("the old server's source %s has refused %s since the move, and keeps them", source, phrase.Plural(n, "message", "messages")),
 			"publish to the new server from now on, then run this command with --accept-refused, so that the old server delivers them")
 	}
 	return err

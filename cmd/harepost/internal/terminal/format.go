@@ -10,18 +10,6 @@ import (
 	"github.com/harepost/harepost/internal/phrase"
 )
 
-// ShortDuration formats d with about three digits and one unit.
-func ShortDuration(d time.Duration) string { return phrase.Duration(d) }
-
-// BytesText formats a size in binary units.
-func BytesText(n int64) string { return phrase.Bytes(n) }
-
-// CountText formats n with thousands separators.
-func CountText(n int64) string { return phrase.Count(n) }
-
-// Plural formats n with the singular or plural form of the words that follow it.
-func Plural[N int | int64 | uint64](n N, one, many string) string { return phrase.Plural(n, one, many) }
-
 // Word returns text as one printable word of a shell, for a command that the user may paste.
 func Word(text string) string { return phrase.Word(Printable(text)) }
 
@@ -91,7 +79,7 @@ func BodyText(p Painter, indent string, body []byte, limit int) string {
 		return indent + p.Dim("(no body)")
 	}
 	if !utf8.Valid(body) {
-		return indent + p.Dim(fmt.Sprintf("(%s, not text)", BytesText(int64(len(body)))))
+		return indent + p.Dim(fmt.Sprintf("(%s, not text)", phrase.Bytes(int64(len(body)))))
 	}
 	shown := body[:min(limit, len(body))]
 	for !utf8.Valid(shown) { // cut inside a character
@@ -102,7 +90,7 @@ func BodyText(p Painter, indent string, body []byte, limit int) string {
 		text.WriteString(indent + Printable(strings.TrimRight(line, "\r\n")) + "\n")
 	}
 	if n := len(body) - len(shown); n > 0 {
-		text.WriteString(indent + p.Dim(fmt.Sprintf("(and %s more)", BytesText(int64(n)))) + "\n")
+		text.WriteString(indent + p.Dim(fmt.Sprintf("(and %s more)", phrase.Bytes(int64(n)))) + "\n")
 	}
 	return strings.TrimRight(text.String(), "\n")
 }

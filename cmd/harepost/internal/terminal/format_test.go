@@ -3,12 +3,14 @@ package terminal
 import (
 	"testing"
 	"time"
+
+	"github.com/harepost/harepost/internal/phrase"
 )
 
 func TestDurationAndSizeFormatting(t *testing.T) {
 	d := func(d time.Duration, want string) {
 		t.Helper()
-		if got := ShortDuration(d); got != want {
+		if got := phrase.Duration(d); got != want {
 			t.Errorf("%d: %q, want %q", d, got, want)
 		}
 	}
@@ -22,7 +24,7 @@ func TestDurationAndSizeFormatting(t *testing.T) {
 	d(72*time.Hour, "3.0 days")
 	b := func(n int64, want string) {
 		t.Helper()
-		if got := BytesText(n); got != want {
+		if got := phrase.Bytes(n); got != want {
 			t.Errorf("%d: %q, want %q", n, got, want)
 		}
 	}
@@ -35,7 +37,7 @@ func TestDurationAndSizeFormatting(t *testing.T) {
 
 func TestCountTextSeparatesThousands(t *testing.T) {
 	for n, want := range map[int64]string{0: "0", 999: "999", 1000: "1,000", 1234567: "1,234,567", -1000: "-1,000", -1: "-1"} {
-		if got := CountText(n); got != want {
+		if got := phrase.Count(n); got != want {
 			t.Errorf("%d: %q, want %q", n, got, want)
 		}
 	}

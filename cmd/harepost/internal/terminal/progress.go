@@ -5,6 +5,8 @@ import (
 	"io"
 	"strings"
 	"time"
+
+	"github.com/harepost/harepost/internal/phrase"
 )
 
 // Counts say how far a long operation has come.
@@ -53,9 +55,9 @@ func (p *Progress) End() { p.line.Erase() }
 
 func (p *Progress) text(c Counts, now time.Time) string {
 	if c.Total < 0 {
-		return p.label + ": counting, " + CountText(c.Done) + " so far"
+		return p.label + ": counting, " + phrase.Count(c.Done) + " so far"
 	}
-	text := fmt.Sprintf("%s: %s of %s (%.0f %%)", p.label, CountText(c.Done), CountText(c.Total), 100*c.fraction())
+	text := fmt.Sprintf("%s: %s of %s (%.0f %%)", p.label, phrase.Count(c.Done), phrase.Count(c.Total), 100*c.fraction())
 	if c.Note != "" {
 		return text + ", " + c.Note
 	}
@@ -65,5 +67,5 @@ func (p *Progress) text(c Counts, now time.Time) string {
 	}
 	rate := float64(moved) / took.Seconds()
 	left := time.Duration(float64(c.Total-c.Done) / rate * float64(time.Second))
-	return text + fmt.Sprintf(", %s/s, %s left", CountText(int64(rate)), ShortDuration(max(left, 0)))
+	return text + fmt.Sprintf(", %s/s, %s left", phrase.Count(int64(rate)), phrase.Duration(max(left, 0)))
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/harepost/harepost/client"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+	"github.com/harepost/harepost/internal/phrase"
 )
 
 // WeekLines describes the week of a destination or an endpoint. If only a part of the week was
@@ -16,8 +17,8 @@ func WeekLines(s *client.Stats, now time.Time) (lines []string) {
 		lines = append(lines, "counted only since "+terminal.MomentText(&s.CountedSince, now))
 	}
 	t := &s.Totals
-	lines = append(lines, fmt.Sprintf("%s accepted, %s delivered, %s failed, %s", terminal.CountText(t.Accepted),
-		terminal.CountText(t.Delivered), terminal.CountText(t.Failed), terminal.Plural(t.FailedAttempts, "failed attempt", "failed attempts")))
+	lines = append(lines, fmt.Sprintf("%s accepted, %s delivered, %s failed, %s", phrase.Count(t.Accepted),
+		phrase.Count(t.Delivered), phrase.Count(t.Failed), phrase.Plural(t.FailedAttempts, "failed attempt", "failed attempts")))
 	if t.SuccessRate != nil {
 		percent := math.Floor(*t.SuccessRate*1000) / 10 // rounded down, so that 100 % means all
 		lines = append(lines, fmt.Sprintf("%g %% of the attempts succeeded; latency p50 %s, p99 %s", percent, MillisText(t.P50MS), MillisText(t.P99MS)))
@@ -30,5 +31,5 @@ func MillisText(ms *float64) string {
 	if ms == nil {
 		return "-"
 	}
-	return terminal.ShortDuration(time.Duration(*ms * float64(time.Millisecond)))
+	return phrase.Duration(time.Duration(*ms * float64(time.Millisecond)))
 }

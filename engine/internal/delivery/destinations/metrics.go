@@ -11,7 +11,7 @@ import (
 	"github.com/harepost/harepost/engine/internal/delivery/schedbridge"
 	"github.com/harepost/harepost/engine/lane"
 	"github.com/harepost/harepost/engine/state"
-	"github.com/harepost/harepost/internal/metricdoc"
+	"github.com/harepost/harepost/internal/phrase"
 	"github.com/harepost/harepost/scheduler"
 )
 
@@ -186,7 +186,7 @@ func (s *Service) WriteMetrics(out io.Writer) {
 		if l.oldestDue != 0 {
 			age = max(now.Sub(time.UnixMilli(int64(l.oldestDue))), 0).Seconds()
 		}
-		labels := fmt.Sprintf("{account=%s,destination=%s}", metricdoc.Label(account.ID(l.key.Account)), metricdoc.Label(l.name))
+		labels := fmt.Sprintf("{account=%s,destination=%s}", phrase.MetricLabel(account.ID(l.key.Account)), phrase.MetricLabel(l.name))
 		fmt.Fprintf(out, "harepost_destination_pending%s %d\nharepost_destination_in_flight%s %d\nharepost_destination_oldest_due_age_seconds%s %g\n",
 			labels, l.pending, labels, l.inFlight, labels, age)
 	}

@@ -10,7 +10,7 @@ import (
 	"github.com/harepost/harepost/engine/lane"
 	"github.com/harepost/harepost/internal/condition"
 	"github.com/harepost/harepost/internal/customer"
-	"github.com/harepost/harepost/internal/metricdoc"
+	"github.com/harepost/harepost/internal/phrase"
 	"github.com/harepost/harepost/internal/weburl"
 )
 
@@ -100,7 +100,7 @@ func (s *Service) CountFailing() (endpoints, apps int, err error) {
 	return endpoints, len(failingApps), nil
 }
 
-func label(name, value string) string { return name + "=" + metricdoc.Label(value) }
+func label(name, value string) string { return name + "=" + phrase.MetricLabel(value) }
 
 // cut returns at most maxLabelChars characters of text, as valid UTF-8.
 func cut(text string) string {

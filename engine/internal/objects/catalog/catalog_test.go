@@ -31,7 +31,7 @@ func TestAppUIDIsUniqueUntilGivenUp(t *testing.T) {
 	equal(t, must2(f.CreateApp(ctx, f.a, fanout.App{UID: "a"}, true)).ID, first)
 
 	other := coretest.NewAccount(t, f.core)
-	wantErr(t, errOf(f.SubscribersByID(other, first)), fanout.ErrNotFound)
+	wantErr(t, errOf(f.ViewByID(other, first)), fanout.ErrNotFound)
 	must2(f.CreateApp(ctx, other, fanout.App{UID: "a"}, false))
 
 	must2(f.UpdateApp(ctx, f.a, "a", false, setUID("")))
@@ -211,7 +211,7 @@ func TestOperationalAppIsHidden(t *testing.T) {
 	equal(t, must(f.Apps(ctx, f.a, fanout.Cursor[fanout.ID]{})).Items, nil)
 	wantErr(t, errOf(f.App(ctx, f.a, fanout.AppPrefix.Format(id))), fanout.ErrNotFound)
 	wantErr(t, f.DeleteApp(ctx, f.a, fanout.AppPrefix.Format(id)), fanout.ErrNotFound)
-	wantErr(t, errOf(f.SubscribersByID(f.a, fanout.ID{1})), fanout.ErrNotFound)
+	wantErr(t, errOf(f.ViewByID(f.a, fanout.ID{1})), fanout.ErrNotFound)
 	must(f.newEndpoint(id, fanout.Endpoint{EventTypes: []string{fanout.AttemptFailing}}))
 	wantField(t, errOf(f.newEndpoint(id, fanout.Endpoint{EventTypes: []string{"paid"}})), "eventTypes")
 }

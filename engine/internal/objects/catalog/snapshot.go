@@ -23,18 +23,10 @@ func (s *Snapshot) Endpoint(id fanout.ID) *fanout.Endpoint {
 	return nil
 }
 
-// Subscribers returns the snapshot of an application. It does not find the hidden application.
+// Subscribers returns the snapshot of an application. It does not find the hidden application. It
+// copies all endpoints after each change, so the engine itself uses views.
 func (s *store) Subscribers(a account.ID, ref string) (*Snapshot, error) {
-	return snapshotOf(s.View(a, ref))
-}
-
-// SubscribersByID returns the snapshot of an application, which may be the hidden one.
-func (s *store) SubscribersByID(a account.ID, app fanout.ID) (*Snapshot, error) {
-	return snapshotOf(s.ViewByID(a, app))
-}
-
-// snapshotOf copies all endpoints after each change, so the engine itself uses views.
-func snapshotOf(v *View, err error) (*Snapshot, error) {
+	v, err := s.View(a, ref)
 	if err != nil {
 		return nil, err
 	}

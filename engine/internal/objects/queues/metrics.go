@@ -8,7 +8,7 @@ import (
 
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/state"
-	"github.com/harepost/harepost/internal/metricdoc"
+	"github.com/harepost/harepost/internal/phrase"
 	"github.com/harepost/harepost/internal/queue"
 )
 
@@ -55,6 +55,6 @@ func (s *Service) WriteMetrics(out io.Writer) {
 	w := cmp.Or(s.lastScan.Load(), new(scan))
 	fmt.Fprintf(out, "harepost_queues %d\nharepost_queues_paused %d\nharepost_queues_lag %d\n", w.queues, w.paused, w.lag)
 	for _, q := range w.top {
-		fmt.Fprintf(out, "harepost_queue_lag{account=%s,queue=%s} %d\n", metricdoc.Label(q.account), metricdoc.Label(q.name), q.lag)
+		fmt.Fprintf(out, "harepost_queue_lag{account=%s,queue=%s} %d\n", phrase.MetricLabel(q.account), phrase.MetricLabel(q.name), q.lag)
 	}
 }

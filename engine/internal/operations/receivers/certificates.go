@@ -11,7 +11,7 @@ import (
 	"github.com/harepost/harepost/engine/internal/objects/catalog"
 	"github.com/harepost/harepost/internal/condition"
 	"github.com/harepost/harepost/internal/credential"
-	"github.com/harepost/harepost/internal/metricdoc"
+	"github.com/harepost/harepost/internal/phrase"
 )
 
 // A Certificate is the expiry of the certificates of an endpoint or a stored credential.
@@ -66,6 +66,6 @@ func WriteCertificateMetrics(out io.Writer, l condition.List, now time.Time) {
 			holder = "credential:" + holder
 		}
 		fmt.Fprintf(out, "harepost_certificate_expiry_seconds{account=%s,holder=%s,owner=%s} %d\n",
-			metricdoc.Label(account.ID(c.Subject.Account)), metricdoc.Label(holder), metricdoc.Label(c.Owner()), c.ExpiresAt.Sub(now)/time.Second)
+			phrase.MetricLabel(account.ID(c.Subject.Account)), phrase.MetricLabel(holder), phrase.MetricLabel(c.Owner()), c.ExpiresAt.Sub(now)/time.Second)
 	}
 }

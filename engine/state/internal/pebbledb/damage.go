@@ -11,6 +11,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/sstable"
+
+	"github.com/harepost/harepost/internal/wake"
 )
 
 // DamagedFile returns the base name of the damaged state file that caused err, if there is one.
@@ -71,7 +73,7 @@ func (db *DB) tolerateDamage(err error) bool {
 		_, damaged := DamagedFile(err)
 		return damaged
 	}
-	_ = sleep(db.closing, DamagePause) // Close ends the pause
+	_ = wake.After(db.closing, DamagePause) // Close ends the pause
 	return true
 }
 
