@@ -348,8 +348,8 @@ api-docs: ## generators: generate both OpenAPI documents from the routes and typ
 	go run -C tools ./apidocs ../api/openapi.json > docs/api-reference.md
 
 .PHONY: metric-docs
-metric-docs: ## generators: generate the table in docs/metrics.md from internal/metricdoc/metrics.txt
-	$(GOTEST) -count=1 ./internal/metricdoc -run '^TestManualListsEveryMetric$$' -update-manual
+metric-docs: ## generators: generate the table in docs/metrics.md from api/metricdoc/metrics.txt
+	$(GOTEST) -count=1 ./api/metricdoc -run '^TestManualListsEveryMetric$$' -update-manual
 
 .PHONY: help-docs
 help-docs: program ## generators: generate the tables in docs/settings.md and docs/command-line.md from the program's help

@@ -15,8 +15,8 @@ import (
 
 	"github.com/harepost/harepost/client"
 	"github.com/harepost/harepost/engine"
-	"github.com/harepost/harepost/internal/audit"
-	"github.com/harepost/harepost/internal/lineage"
+	"github.com/harepost/harepost/engine/audit"
+	"github.com/harepost/harepost/engine/lineage"
 )
 
 // unaudited lists the routes that are not a GET and leave no entry, with the reason.

@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
-	"github.com/harepost/harepost/internal/audit"
+	"github.com/harepost/harepost/engine/audit"
 	"github.com/valyala/fasthttp"
 
 	"github.com/harepost/harepost/api/internal/svix"

@@ -12,8 +12,8 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"github.com/harepost/harepost/api/internal/web"
+	"github.com/harepost/harepost/api/metricdoc"
 	"github.com/harepost/harepost/internal/apicall"
-	"github.com/harepost/harepost/internal/metricdoc"
 	"github.com/harepost/harepost/internal/phrase"
 )
 

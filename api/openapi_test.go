@@ -19,7 +19,7 @@ import (
 	"github.com/harepost/harepost/api/internal/svix"
 	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine"
-	"github.com/harepost/harepost/internal/audit"
+	"github.com/harepost/harepost/engine/audit"
 	"github.com/harepost/harepost/internal/queue"
 	"github.com/harepost/harepost/internal/targeturl"
 )

@@ -12,7 +12,7 @@ import (
 	"github.com/harepost/harepost/api/internal/conns"
 	"github.com/harepost/harepost/api/internal/svix"
 	"github.com/harepost/harepost/engine"
-	"github.com/harepost/harepost/internal/audit"
+	"github.com/harepost/harepost/engine/audit"
 	"github.com/harepost/harepost/internal/targeturl"
 )
 

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/harepost/harepost/internal/audit"
+	"github.com/harepost/harepost/engine/audit"
 )
 
 // proxyCredentials are what nginx's auth_basic passes on, and what oauth2-proxy adds.

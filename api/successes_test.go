@@ -4,7 +4,7 @@ import (
 	"strings"
 
 	"github.com/harepost/harepost/engine"
-	"github.com/harepost/harepost/internal/audit"
+	"github.com/harepost/harepost/engine/audit"
 	"github.com/harepost/harepost/test/must"
 )
 

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/harepost/harepost/internal/condition"
+	"github.com/harepost/harepost/engine/condition"
 )
 
 // isUp reports whether a member responds to this node, which must be the leader.

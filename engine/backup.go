@@ -17,9 +17,9 @@ import (
 	"github.com/harepost/harepost/engine/internal/objects/catalog"
 	"github.com/harepost/harepost/engine/internal/upkeep/erasure"
 	"github.com/harepost/harepost/engine/internal/upkeep/lineagestore"
+	"github.com/harepost/harepost/engine/lineage"
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/internal/cputime"
-	"github.com/harepost/harepost/internal/lineage"
 )
 
 // backupDir is the staging directory of a backup, inside the engine's directory.

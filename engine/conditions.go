@@ -7,8 +7,8 @@ import (
 	"runtime"
 	"strings"
 
+	"github.com/harepost/harepost/engine/condition"
 	"github.com/harepost/harepost/engine/internal/operations/receivers"
-	"github.com/harepost/harepost/internal/condition"
 	"github.com/harepost/harepost/internal/phrase"
 )
 

@@ -11,10 +11,10 @@ import (
 
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/command"
+	"github.com/harepost/harepost/engine/condition"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/internal/upkeep/retention"
 	"github.com/harepost/harepost/engine/internal/views/reads"
-	"github.com/harepost/harepost/internal/condition"
 	"github.com/harepost/harepost/internal/osfile"
 	"github.com/harepost/harepost/test/must"
 )

@@ -15,8 +15,8 @@ import (
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/job"
 	"github.com/harepost/harepost/internal/queue"
-	"github.com/harepost/harepost/internal/randtest"
 	"github.com/harepost/harepost/test/must"
+	"github.com/harepost/harepost/test/randtest"
 )
 
 // matching returns the deliveries that pass a filter.

@@ -11,8 +11,8 @@ import (
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/job"
 	"github.com/harepost/harepost/engine/state"
-	"github.com/harepost/harepost/internal/randtest"
 	"github.com/harepost/harepost/test/must"
+	"github.com/harepost/harepost/test/randtest"
 )
 
 // export returns the ids of an export, and whether it reports a loss.

@@ -3,9 +3,9 @@ package engine
 import (
 	"time"
 
+	"github.com/harepost/harepost/engine/audit"
 	"github.com/harepost/harepost/engine/internal/upkeep/shipping"
 	"github.com/harepost/harepost/engine/state"
-	"github.com/harepost/harepost/internal/audit"
 )
 
 // openFeed connects the feed to the log. Half of LogBytes lets the log shrink below that size.

@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/harepost/harepost/engine/condition"
 	"github.com/harepost/harepost/engine/fanout"
-	"github.com/harepost/harepost/internal/condition"
 	"github.com/harepost/harepost/internal/filter"
 	"github.com/harepost/harepost/test/must"
 )

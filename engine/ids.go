@@ -4,8 +4,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/harepost/harepost/engine/chance"
 	"github.com/harepost/harepost/engine/delivery"
-	"github.com/harepost/harepost/internal/chance"
 )
 
 // idSource generates ids that ascend within the process, even if the clock jitters.

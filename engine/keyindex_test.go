@@ -15,10 +15,10 @@ import (
 
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/job"
+	"github.com/harepost/harepost/engine/search"
 	"github.com/harepost/harepost/engine/state"
-	"github.com/harepost/harepost/internal/randtest"
-	"github.com/harepost/harepost/internal/search"
 	"github.com/harepost/harepost/test/must"
+	"github.com/harepost/harepost/test/randtest"
 )
 
 const aDay = 24 * time.Hour

@@ -10,9 +10,9 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/harepost/harepost/internal/audit"
-	"github.com/harepost/harepost/internal/condition"
-	"github.com/harepost/harepost/internal/lineage"
+	"github.com/harepost/harepost/engine/audit"
+	"github.com/harepost/harepost/engine/condition"
+	"github.com/harepost/harepost/engine/lineage"
 	"github.com/harepost/harepost/test/must"
 	"github.com/harepost/harepost/transport"
 )

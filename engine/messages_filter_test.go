@@ -10,12 +10,12 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/harepost/harepost/engine/command"
+	"github.com/harepost/harepost/engine/condition"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/fanout"
-	"github.com/harepost/harepost/internal/condition"
 	"github.com/harepost/harepost/internal/filter"
-	"github.com/harepost/harepost/internal/randtest"
 	"github.com/harepost/harepost/test/must"
+	"github.com/harepost/harepost/test/randtest"
 )
 
 // costlyFilter passes a payload of longList that ends with n. It takes more work than an acceptance has.

@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/engine/command"
+	"github.com/harepost/harepost/engine/condition"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/stored/record"
-	"github.com/harepost/harepost/internal/condition"
 	"github.com/harepost/harepost/test/must"
 )
 

@@ -11,8 +11,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/harepost/harepost/engine/condition"
 	"github.com/harepost/harepost/engine/fanout"
-	"github.com/harepost/harepost/internal/condition"
 	"github.com/harepost/harepost/internal/queue"
 	"github.com/harepost/harepost/test/must"
 	"github.com/harepost/harepost/transport"

@@ -24,11 +24,11 @@ import (
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/engine/seal"
 	"github.com/harepost/harepost/engine/state"
-	"github.com/harepost/harepost/internal/randtest"
 	"github.com/harepost/harepost/raftstore/internal/logstore"
 	"github.com/harepost/harepost/raftstore/internal/membership"
 	"github.com/harepost/harepost/raftstore/internal/rafttest"
 	"github.com/harepost/harepost/raftstore/internal/snapshot"
+	"github.com/harepost/harepost/test/randtest"
 	"github.com/harepost/harepost/transport"
 	"github.com/harepost/harepost/wal"
 )

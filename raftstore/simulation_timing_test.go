@@ -8,8 +8,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/harepost/harepost/internal/randtest"
 	"github.com/harepost/harepost/raftstore/internal/rafttest"
+	"github.com/harepost/harepost/test/randtest"
 )
 
 // inQuietWorld runs test in simulated time, with three nodes, a fast network and no faults.

@@ -9,8 +9,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/harepost/harepost/internal/randtest"
 	"github.com/harepost/harepost/raftstore/internal/logstore"
+	"github.com/harepost/harepost/test/randtest"
 	"github.com/harepost/harepost/wal"
 )
 

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/harepost/harepost/internal/randtest"
+	"github.com/harepost/harepost/test/randtest"
 )
 
 // Attempts end in any way, at any time, also with a clock that is set back.

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/harepost/harepost/internal/randtest"
+	"github.com/harepost/harepost/test/randtest"
 )
 
 // These tests check in simulated time how a lane adapts to different receivers.

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/harepost/harepost/internal/randtest"
+	"github.com/harepost/harepost/test/randtest"
 )
 
 // These tests play ordinary traffic with the default settings: URLs that are often quiet, fail now

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/harepost/harepost/internal/randtest"
+	"github.com/harepost/harepost/test/randtest"
 )
 
 // The bounds that every receiver of the table must keep.

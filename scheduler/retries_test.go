@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/harepost/harepost/internal/randtest"
+	"github.com/harepost/harepost/test/randtest"
 )
 
 // These scenes have the default timeout and attempts. Some bounds only hold a known price of those defaults.

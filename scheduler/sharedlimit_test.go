@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/harepost/harepost/internal/randtest"
+	"github.com/harepost/harepost/test/randtest"
 )
 
 func TestBurstOutlastsTheLimitOfItsHost(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/harepost/harepost/internal/randtest"
+	"github.com/harepost/harepost/test/randtest"
 )
 
 // maxGoodWait is how long a good delivery may wait behind any number of bad ones.

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/harepost/harepost/internal/randtest"
+	"github.com/harepost/harepost/test/randtest"
 )
 
 // TestWorlds runs random simulations with healthy and faulty receivers, limits, pauses, suspensions

@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/harepost/harepost/internal/randtest"
 	"github.com/harepost/harepost/internal/tcp"
+	"github.com/harepost/harepost/test/randtest"
 )
 
 // idleFaults lists ways in which a server can disturb an idle connection. Each function reports

@@ -12,7 +12,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
-	"github.com/harepost/harepost/internal/randtest"
+	"github.com/harepost/harepost/test/randtest"
 )
 
 // The disk fails at operation n, once or permanently, for every n. Nothing is acknowledged

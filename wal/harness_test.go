@@ -16,7 +16,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/harepost/harepost/internal/osfile"
-	"github.com/harepost/harepost/internal/randtest"
+	"github.com/harepost/harepost/test/randtest"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

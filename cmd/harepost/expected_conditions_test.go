@@ -3,7 +3,7 @@ package main
 import (
 	"testing"
 
-	"github.com/harepost/harepost/internal/condition"
+	"github.com/harepost/harepost/engine/condition"
 	"github.com/harepost/harepost/test/expected"
 )
 

@@ -17,7 +17,7 @@ import (
 
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/cmd/harepost/internal/resolve"
-	"github.com/harepost/harepost/internal/condition"
+	"github.com/harepost/harepost/engine/condition"
 	"github.com/harepost/harepost/test/cmdtest"
 	"github.com/harepost/harepost/test/live"
 	"github.com/harepost/harepost/test/must"

@@ -15,7 +15,7 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/commands"
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/engine"
-	"github.com/harepost/harepost/internal/condition"
+	"github.com/harepost/harepost/engine/condition"
 	"github.com/harepost/harepost/test/cmdtest"
 	"github.com/harepost/harepost/test/live"
 	"github.com/harepost/harepost/test/must"

@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/harepost/harepost/internal/condition"
+	"github.com/harepost/harepost/engine/condition"
 	"github.com/harepost/harepost/internal/localdir"
 	"github.com/harepost/harepost/internal/osfile"
 	"github.com/harepost/harepost/internal/phrase"

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/engine/backup"
-	"github.com/harepost/harepost/internal/lineage"
+	"github.com/harepost/harepost/engine/lineage"
 )
 
 const (

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/harepost/harepost/internal/condition"
-	"github.com/harepost/harepost/internal/lineage"
+	"github.com/harepost/harepost/engine/condition"
+	"github.com/harepost/harepost/engine/lineage"
 	"github.com/harepost/harepost/test/must"
 )
 

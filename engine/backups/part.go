@@ -16,7 +16,7 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
-	"github.com/harepost/harepost/internal/lineage"
+	"github.com/harepost/harepost/engine/lineage"
 )
 
 // logFolder is the subfolder of a lineage that contains the parts of its shipped log.

@@ -7,7 +7,7 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"github.com/harepost/harepost/internal/lineage"
+	"github.com/harepost/harepost/engine/lineage"
 )
 
 const (

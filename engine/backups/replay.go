@@ -19,9 +19,9 @@ import (
 	"github.com/klauspost/compress/zstd"
 
 	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/engine/audit"
 	"github.com/harepost/harepost/engine/backup"
-	"github.com/harepost/harepost/internal/audit"
-	"github.com/harepost/harepost/internal/lineage"
+	"github.com/harepost/harepost/engine/lineage"
 )
 
 // A Log is the shipped log that follows a backup. It ends at the first gap or damaged part, or at the

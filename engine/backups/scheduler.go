@@ -8,10 +8,10 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/harepost/harepost/engine/audit"
 	"github.com/harepost/harepost/engine/backup"
-	"github.com/harepost/harepost/internal/audit"
+	"github.com/harepost/harepost/engine/lineage"
 	"github.com/harepost/harepost/internal/cron"
-	"github.com/harepost/harepost/internal/lineage"
 )
 
 // A Source is the server whose data a Scheduler backs up. It must be safe for concurrent use.

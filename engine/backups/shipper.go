@@ -11,7 +11,7 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
-	"github.com/harepost/harepost/internal/lineage"
+	"github.com/harepost/harepost/engine/lineage"
 )
 
 // A shipper is the state of a writer's log shipping, which uploads the log to the target in parts. One

@@ -12,9 +12,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/harepost/harepost/internal/audit"
-	"github.com/harepost/harepost/internal/condition"
-	"github.com/harepost/harepost/internal/lineage"
+	"github.com/harepost/harepost/engine/audit"
+	"github.com/harepost/harepost/engine/condition"
+	"github.com/harepost/harepost/engine/lineage"
 	"github.com/harepost/harepost/test/must"
 )
 

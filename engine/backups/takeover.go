@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/harepost/harepost/internal/lineage"
+	"github.com/harepost/harepost/engine/lineage"
 )
 
 // This file has the checks that keep a restored server and its original from both being active. The

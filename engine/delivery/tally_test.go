@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/harepost/harepost/internal/randtest"
+	"github.com/harepost/harepost/test/randtest"
 )
 
 // Failures of every kind follow each other at random. At each step, what is shown as left must be true.

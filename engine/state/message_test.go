@@ -11,8 +11,8 @@ import (
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/stored/protocol"
-	"github.com/harepost/harepost/internal/randtest"
 	"github.com/harepost/harepost/test/must"
+	"github.com/harepost/harepost/test/randtest"
 )
 
 func TestMessagePayloadIsStoredOnce(t *testing.T) {

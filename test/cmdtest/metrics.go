@@ -12,6 +12,6 @@ func CheckMetrics(t *testing.T, page string) {
 	cmd := exec.CommandContext(t.Context(), "promtool", "check", "metrics")
 	cmd.Stdin = strings.NewReader(page)
 	if out, err := cmd.CombinedOutput(); err != nil {
-		t.Errorf("%v; describe every metric in internal/metricdoc/metrics.txt:\n%s", err, out)
+		t.Errorf("%v; describe every metric in api/metricdoc/metrics.txt:\n%s", err, out)
 	}
 }

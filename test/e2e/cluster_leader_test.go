@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/harepost/harepost/internal/randtest"
 	"github.com/harepost/harepost/test/harnesstest"
+	"github.com/harepost/harepost/test/randtest"
 )
 
 // A leader that was paused, and does not know yet that another node was elected, sends no

@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/harepost/harepost/internal/randtest"
 	"github.com/harepost/harepost/test/harnesstest"
+	"github.com/harepost/harepost/test/randtest"
 )
 
 // clusterEvents are the disruptions that must not lose an acknowledged send.

@@ -19,9 +19,9 @@ import (
 
 	"github.com/harepost/harepost/bench/harness"
 	"github.com/harepost/harepost/engine/backup"
-	"github.com/harepost/harepost/internal/randtest"
 	"github.com/harepost/harepost/test/cmdtest"
 	"github.com/harepost/harepost/test/harnesstest"
+	"github.com/harepost/harepost/test/randtest"
 )
 
 // backupTemporary is the directory in which a server prepares a backup.

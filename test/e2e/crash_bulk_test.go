@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/harepost/harepost/internal/randtest"
 	"github.com/harepost/harepost/test/cmdtest"
+	"github.com/harepost/harepost/test/randtest"
 )
 
 // A bulkJob is a bulk operation, as the API shows it.

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/bench/harness"
-	"github.com/harepost/harepost/internal/randtest"
+	"github.com/harepost/harepost/test/randtest"
 )
 
 // An orderChecker numbers the messages of each ordering key and checks the order of their attempts.

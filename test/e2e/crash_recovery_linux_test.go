@@ -10,9 +10,9 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/harepost/harepost/internal/randtest"
 	"github.com/harepost/harepost/test/harnesstest"
 	"github.com/harepost/harepost/test/must"
+	"github.com/harepost/harepost/test/randtest"
 )
 
 // A recoveryStep is a step of the recovery, which begins when the server opens a file.

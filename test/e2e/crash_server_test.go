@@ -15,8 +15,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/harepost/harepost/internal/randtest"
 	"github.com/harepost/harepost/test/harnesstest"
+	"github.com/harepost/harepost/test/randtest"
 )
 
 // A crashServer is a server that is killed in the middle of operations and started again

@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/harepost/harepost/internal/randtest"
 	"github.com/harepost/harepost/test/harnesstest"
+	"github.com/harepost/harepost/test/randtest"
 )
 
 func TestBacklogThatFillsTheDiskDrains(t *testing.T) {

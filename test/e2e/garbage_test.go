@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/harepost/harepost/internal/randtest"
 	"github.com/harepost/harepost/test/cmdtest"
+	"github.com/harepost/harepost/test/randtest"
 )
 
 // After any malformed input the server still serves the next client and logs no panic.

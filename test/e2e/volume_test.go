@@ -23,9 +23,9 @@ import (
 
 	"github.com/harepost/harepost/bench/harness"
 	"github.com/harepost/harepost/client"
-	"github.com/harepost/harepost/internal/randtest"
 	"github.com/harepost/harepost/test/cmdtest"
 	"github.com/harepost/harepost/test/must"
+	"github.com/harepost/harepost/test/randtest"
 )
 
 // A smaller run shrinks the limit and the period of this one in proportion.

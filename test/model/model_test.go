@@ -15,9 +15,9 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/harepost/harepost/internal/chance"
-	"github.com/harepost/harepost/internal/randtest"
+	"github.com/harepost/harepost/engine/chance"
 	"github.com/harepost/harepost/test/must"
+	"github.com/harepost/harepost/test/randtest"
 )
 
 // hasChecksFlag is true if -rapid.checks is given, as by `make delivery-model`.

@@ -9,7 +9,7 @@
 //     time.Sleep, or a wait for only a new timer, such as <-time.After(d). A timeout in a select
 //     with other cases is allowed.
 //   - No test calls rapid.Check or testing/quick, or draws from the global source of math/rand.
-//     Seeds come from internal/randtest. Benchmarks are exempt, and so is a line that ends in a
+//     Seeds come from test/randtest. Benchmarks are exempt, and so is a line that ends in a
 //     comment with "unseeded:" and a reason.
 //   - Only tests below the folder test run the program, through harnesstest.Program or Released.
 //   - Only internal/timezone calls time.LoadLocation.

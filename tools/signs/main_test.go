@@ -111,7 +111,7 @@ func TestFindings(t *testing.T) {
 		`"pgregory.net/rapid"`: "rapid.Check(t, f)",
 		`"testing/quick"`:      "quick.Check(f, nil)",
 	} {
-		check(call, calling(imported, "TestA", call), "a_test.go:5: a test with a new seed in every run: use internal/randtest")
+		check(call, calling(imported, "TestA", call), "a_test.go:5: a test with a new seed in every run: use test/randtest")
 		check(call+" in a benchmark", calling(imported, "BenchmarkA", call))
 	}
 	check("a seeded source", calling(`"math/rand/v2"`, "TestA", "rand.New(rand.NewPCG(1, 0)).IntN(2)"))

@@ -43,7 +43,7 @@ func (c *checker) unseeded(file *ast.File) {
 				return true
 			}
 			if byPackage[pkg.Name].MatchString(n.Sel.Name) {
-				c.report(n.Pos(), "a test with a new seed in every run: use internal/randtest")
+				c.report(n.Pos(), "a test with a new seed in every run: use test/randtest")
 			}
 		}
 		return true

@@ -12,8 +12,8 @@ import (
 	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/engine/audit"
 	"github.com/harepost/harepost/engine/fanout"
-	"github.com/harepost/harepost/internal/audit"
 	"github.com/harepost/harepost/internal/phrase"
 )
 

@@ -5,7 +5,7 @@ import (
 
 	"github.com/harepost/harepost/api/internal/source"
 	"github.com/harepost/harepost/api/internal/web"
-	"github.com/harepost/harepost/internal/audit"
+	"github.com/harepost/harepost/engine/audit"
 )
 
 // routes returns all routes of /v1.

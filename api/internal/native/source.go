@@ -12,7 +12,7 @@ import (
 	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/api/internal/source"
 	"github.com/harepost/harepost/api/internal/web"
-	"github.com/harepost/harepost/internal/audit"
+	"github.com/harepost/harepost/engine/audit"
 )
 
 type sourceJSON struct {

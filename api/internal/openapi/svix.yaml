@@ -32,7 +32,7 @@ tags:
   - {name: Server, description: Monitor the server.}
 
 x-packages:
-  condition: internal/condition
+  condition: engine/condition
   conditionview: api/internal/conditionview
   statsview: api/internal/statsview
   endpoints: api/internal/svix/endpoints

@@ -40,7 +40,7 @@ x-packages:
   api: api
   attemptview: api/internal/attemptview
   backups: engine/backups
-  condition: internal/condition
+  condition: engine/condition
   conditionview: api/internal/conditionview
   statsview: api/internal/statsview
   credentialview: api/internal/credentialview

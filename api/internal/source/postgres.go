@@ -18,8 +18,8 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"github.com/harepost/harepost/api/internal/problem"
+	"github.com/harepost/harepost/engine/search"
 	"github.com/harepost/harepost/internal/phrase"
-	"github.com/harepost/harepost/internal/search"
 )
 
 // postgres is the driver of an outbox table.

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/harepost/harepost/internal/search"
+	"github.com/harepost/harepost/engine/search"
 )
 
 // The bounds of a batch. The request that crosses maxBatchBytes is its last.

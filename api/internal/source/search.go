@@ -14,8 +14,8 @@ import (
 	"github.com/harepost/harepost/api/internal/jsondec"
 	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/engine/search"
 	"github.com/harepost/harepost/internal/panics"
-	"github.com/harepost/harepost/internal/search"
 	"github.com/harepost/harepost/internal/tracing"
 )
 

@@ -11,7 +11,7 @@ import (
 
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/engine/fanout"
-	"github.com/harepost/harepost/internal/search"
+	"github.com/harepost/harepost/engine/search"
 )
 
 // storedRefusals keeps the refused messages of a stream in the engine, whole: a work queue deletes a

@@ -6,8 +6,8 @@ import (
 	"github.com/harepost/harepost/api/internal/svix/endpoints"
 	"github.com/harepost/harepost/api/internal/svix/rest"
 	"github.com/harepost/harepost/api/internal/web"
+	"github.com/harepost/harepost/engine/dryrun"
 	"github.com/harepost/harepost/engine/fanout"
-	"github.com/harepost/harepost/internal/dryrun"
 )
 
 // dryRunRoutes returns the routes that check the requests of an import, and store nothing.

@@ -11,8 +11,8 @@ import (
 	"github.com/harepost/harepost/api/internal/svix/apispec"
 	"github.com/harepost/harepost/api/internal/svix/rest"
 	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/engine/dryrun"
 	"github.com/harepost/harepost/engine/fanout"
-	"github.com/harepost/harepost/internal/dryrun"
 	"github.com/harepost/harepost/internal/keylock"
 )
 

@@ -12,8 +12,8 @@ import (
 	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/svix/rest"
 	"github.com/harepost/harepost/api/internal/web"
+	"github.com/harepost/harepost/engine/audit"
 	"github.com/harepost/harepost/engine/fanout"
-	"github.com/harepost/harepost/internal/audit"
 	"github.com/harepost/harepost/internal/publicurl"
 	"github.com/harepost/harepost/internal/svixtoken"
 )

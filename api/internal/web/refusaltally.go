@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/engine"
-	"github.com/harepost/harepost/internal/condition"
+	"github.com/harepost/harepost/engine/condition"
 	"github.com/harepost/harepost/internal/phrase"
 )
 

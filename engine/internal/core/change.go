@@ -3,7 +3,7 @@ package core
 import (
 	"context"
 
-	"github.com/harepost/harepost/internal/audit"
+	"github.com/harepost/harepost/engine/audit"
 )
 
 // A Trail is the audit trail.

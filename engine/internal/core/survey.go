@@ -2,7 +2,7 @@ package core
 
 import (
 	"github.com/harepost/harepost/engine/account"
-	"github.com/harepost/harepost/internal/condition"
+	"github.com/harepost/harepost/engine/condition"
 )
 
 // AccountsOf returns the accounts that a survey covers, and counts them as examined.

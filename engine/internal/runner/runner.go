@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/engine/internal/core"
+	"github.com/harepost/harepost/engine/lineage"
 	"github.com/harepost/harepost/engine/state"
-	"github.com/harepost/harepost/internal/lineage"
 	"github.com/harepost/harepost/internal/panics"
 	"github.com/harepost/harepost/internal/phrase"
 	"github.com/harepost/harepost/internal/syserr"

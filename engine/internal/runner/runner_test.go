@@ -14,9 +14,9 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/condition"
 	"github.com/harepost/harepost/engine/internal/clock"
 	"github.com/harepost/harepost/engine/internal/core"
-	"github.com/harepost/harepost/internal/condition"
 	"github.com/harepost/harepost/test/must"
 )
 

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/harepost/harepost/internal/condition"
+	"github.com/harepost/harepost/engine/condition"
 )
 
 const (

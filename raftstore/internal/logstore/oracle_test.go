@@ -10,8 +10,8 @@ import (
 	"github.com/hashicorp/raft"
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 
-	"github.com/harepost/harepost/internal/randtest"
 	"github.com/harepost/harepost/raftstore/internal/rafttest"
+	"github.com/harepost/harepost/test/randtest"
 )
 
 // The store and raft-boltdb get the same operations and must return the same results. The one

@@ -14,8 +14,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/harepost/harepost/internal/osfile"
-	"github.com/harepost/harepost/internal/randtest"
 	"github.com/harepost/harepost/raftstore/internal/rafttest"
+	"github.com/harepost/harepost/test/randtest"
 )
 
 // formAll runs Form on all nodes concurrently and waits for them.

@@ -11,9 +11,9 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/raft"
 
-	"github.com/harepost/harepost/internal/randtest"
 	"github.com/harepost/harepost/raftstore/internal/logstore"
 	"github.com/harepost/harepost/raftstore/internal/rafttest"
+	"github.com/harepost/harepost/test/randtest"
 )
 
 func openIdentity(t testing.TB, fs vfs.FS, id string) *Identity {

@@ -23,8 +23,8 @@ import (
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/internal/osfile"
-	"github.com/harepost/harepost/internal/randtest"
 	"github.com/harepost/harepost/raftstore/internal/rafttest"
+	"github.com/harepost/harepost/test/randtest"
 )
 
 // The receiver gets the sender's current state with the snapshot's index, term and configuration.

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/bench/harness"
-	"github.com/harepost/harepost/internal/randtest"
 	"github.com/harepost/harepost/test/must"
+	"github.com/harepost/harepost/test/randtest"
 )
 
 // TestOutboxDrainsABacklog starts a server on HAREPOST_OUTBOX_ROWS rows, and logs what they cost.

@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/bench/harness"
-	"github.com/harepost/harepost/internal/randtest"
 	"github.com/harepost/harepost/test/harnesstest"
 	"github.com/harepost/harepost/test/must"
+	"github.com/harepost/harepost/test/randtest"
 )
 
 // TestOutboxLosesAndRepeatsNothing kills the leader of three nodes HAREPOST_OUTBOX_N times, with other

@@ -14,10 +14,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/harepost/harepost/internal/randtest"
 	"github.com/harepost/harepost/test/cmdtest"
 	"github.com/harepost/harepost/test/harnesstest"
 	"github.com/harepost/harepost/test/internal/torture"
+	"github.com/harepost/harepost/test/randtest"
 )
 
 func TestMain(m *testing.M) { cmdtest.MainLong(m) }

@@ -8,7 +8,7 @@ import { bounds, button, clipboard, follow, link, openConsole, rows, see, unfold
 import { checkView, MARKUP, until } from "./harness/index.js";
 import { newCustomer, startPortalServer } from "./portal-fixture.js";
 
-const source = readFileSync(new URL("../../../../internal/condition/kinds.go", import.meta.url), "utf8");
+const source = readFileSync(new URL("../../../../engine/condition/kinds.go", import.meta.url), "utf8");
 const kinds = [...source.matchAll(/declare\(Kind\{"(\w+)", (\w+), (\w+), \w+, "(\w+)", "([^"]+)",\s+"([^"]+)"/g)]
   .map(([, kind, severity, audience, check, title, text]) => ({ kind, severity: severity.toLowerCase(), audience, check, title, text }));
 assert.equal(kinds.length, source.match(/= declare\(/g).length, "the test cannot read some kinds of kinds.go");

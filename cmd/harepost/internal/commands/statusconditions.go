@@ -11,7 +11,7 @@ import (
 	"github.com/harepost/harepost/client"
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
-	"github.com/harepost/harepost/internal/condition"
+	"github.com/harepost/harepost/engine/condition"
 	"github.com/harepost/harepost/internal/nearest"
 	"github.com/harepost/harepost/internal/phrase"
 )

@@ -13,8 +13,8 @@ import (
 	"github.com/harepost/harepost/client"
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/cmd/harepost/internal/remote"
+	"github.com/harepost/harepost/engine/condition"
 	"github.com/harepost/harepost/internal/apicall"
-	"github.com/harepost/harepost/internal/condition"
 )
 
 // A survey makes the requests of "harepost status", a fixed number whatever the server holds.

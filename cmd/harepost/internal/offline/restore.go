@@ -16,8 +16,8 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 	"github.com/harepost/harepost/engine/backup"
 	"github.com/harepost/harepost/engine/backups"
-	"github.com/harepost/harepost/internal/condition"
-	"github.com/harepost/harepost/internal/lineage"
+	"github.com/harepost/harepost/engine/condition"
+	"github.com/harepost/harepost/engine/lineage"
 	"github.com/harepost/harepost/internal/localdir"
 	"github.com/harepost/harepost/internal/osfile"
 )

@@ -10,7 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/harepost/harepost/internal/condition"
+	"github.com/harepost/harepost/engine/condition"
 	"github.com/harepost/harepost/internal/panics"
 	"github.com/harepost/harepost/test/must"
 )

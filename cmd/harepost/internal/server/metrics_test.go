@@ -3,7 +3,7 @@ package server
 import (
 	"testing"
 
-	"github.com/harepost/harepost/internal/metricdoc"
+	"github.com/harepost/harepost/api/metricdoc"
 	"github.com/harepost/harepost/test/cmdtest"
 	"github.com/harepost/harepost/test/harnesstest"
 )

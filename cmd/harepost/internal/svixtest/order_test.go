@@ -8,8 +8,8 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/harepost/harepost/internal/randtest"
 	"github.com/harepost/harepost/test/must"
+	"github.com/harepost/harepost/test/randtest"
 	"github.com/harepost/harepost/test/svixuser"
 )
 

@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"fmt"
 
+	"github.com/harepost/harepost/engine/condition"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/lane"
 	"github.com/harepost/harepost/engine/state"
-	"github.com/harepost/harepost/internal/condition"
 	"github.com/harepost/harepost/internal/phrase"
 	"github.com/harepost/harepost/internal/queue"
 	"github.com/harepost/harepost/scheduler"

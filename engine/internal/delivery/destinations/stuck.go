@@ -5,10 +5,10 @@ import (
 	"math"
 	"time"
 
+	"github.com/harepost/harepost/engine/condition"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/internal/views/stats"
 	"github.com/harepost/harepost/engine/state"
-	"github.com/harepost/harepost/internal/condition"
 	"github.com/harepost/harepost/scheduler"
 )
 

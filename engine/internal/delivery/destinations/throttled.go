@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/harepost/harepost/engine/condition"
 	"github.com/harepost/harepost/engine/internal/delivery/schedbridge"
-	"github.com/harepost/harepost/internal/condition"
 	"github.com/harepost/harepost/internal/customer"
 	"github.com/harepost/harepost/internal/phrase"
 	"github.com/harepost/harepost/scheduler"

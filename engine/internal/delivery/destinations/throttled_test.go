@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/harepost/harepost/internal/condition"
+	"github.com/harepost/harepost/engine/condition"
 	"github.com/harepost/harepost/scheduler"
 )
 

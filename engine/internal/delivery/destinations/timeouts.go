@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/harepost/harepost/engine/condition"
 	"github.com/harepost/harepost/engine/internal/delivery/schedbridge"
 	"github.com/harepost/harepost/engine/state"
-	"github.com/harepost/harepost/internal/condition"
 	"github.com/harepost/harepost/scheduler"
 	"github.com/harepost/harepost/transport"
 )

@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"time"
 
+	"github.com/harepost/harepost/engine/chance"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/internal/delivery/profile"
-	"github.com/harepost/harepost/internal/chance"
 	"github.com/harepost/harepost/internal/retrydelay"
 	"github.com/harepost/harepost/scheduler"
 	"github.com/harepost/harepost/transport"

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/condition"
 	"github.com/harepost/harepost/engine/fanout"
-	"github.com/harepost/harepost/internal/condition"
 	"github.com/harepost/harepost/internal/polling"
 )
 

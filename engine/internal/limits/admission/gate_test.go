@@ -14,7 +14,7 @@ import (
 
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/internal/core"
-	"github.com/harepost/harepost/internal/randtest"
+	"github.com/harepost/harepost/test/randtest"
 )
 
 // The gate bounds concurrent sends and admits queued sends in order. A send gets ErrOverloaded if

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/harepost/harepost/internal/condition"
+	"github.com/harepost/harepost/engine/condition"
 	"github.com/harepost/harepost/internal/phrase"
 )
 

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 
 	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/condition"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/delivery/destinations"
@@ -15,7 +16,6 @@ import (
 	"github.com/harepost/harepost/engine/internal/stored/record"
 	"github.com/harepost/harepost/engine/internal/views/stats"
 	"github.com/harepost/harepost/engine/lane"
-	"github.com/harepost/harepost/internal/condition"
 	"github.com/harepost/harepost/internal/customer"
 	"github.com/harepost/harepost/internal/polling"
 	"github.com/harepost/harepost/internal/weburl"

@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/condition"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/objects/catalog"
 	"github.com/harepost/harepost/engine/internal/stored/record"
-	"github.com/harepost/harepost/internal/condition"
 	"github.com/harepost/harepost/internal/customer"
 	"github.com/harepost/harepost/internal/panics"
 	"github.com/harepost/harepost/internal/phrase"

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/condition"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/core"
-	"github.com/harepost/harepost/internal/condition"
 	"github.com/harepost/harepost/internal/customer"
 	"github.com/harepost/harepost/internal/weburl"
 )

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/harepost/harepost/internal/condition"
+	"github.com/harepost/harepost/engine/condition"
 )
 
 // The time between two events about one condition of losses grows fourfold within these bounds. It begins

@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"time"
 
+	"github.com/harepost/harepost/engine/condition"
 	"github.com/harepost/harepost/engine/delivery"
-	"github.com/harepost/harepost/internal/condition"
 )
 
 // Options configure which problems are reported to the operator, and where. The zero value of

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/condition"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/delivery/destinations"
@@ -20,7 +21,6 @@ import (
 	"github.com/harepost/harepost/engine/internal/views/reads"
 	"github.com/harepost/harepost/engine/lane"
 	"github.com/harepost/harepost/engine/state"
-	"github.com/harepost/harepost/internal/condition"
 	"github.com/harepost/harepost/internal/quota"
 	"github.com/harepost/harepost/scheduler"
 )

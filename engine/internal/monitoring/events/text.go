@@ -8,8 +8,8 @@ import (
 	"time"
 	"unicode"
 
+	"github.com/harepost/harepost/engine/condition"
 	"github.com/harepost/harepost/engine/internal/delivery/destinations"
-	"github.com/harepost/harepost/internal/condition"
 	"github.com/harepost/harepost/internal/pasted"
 	"github.com/harepost/harepost/internal/phrase"
 	"github.com/harepost/harepost/internal/weburl"

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/engine/account"
-	"github.com/harepost/harepost/internal/condition"
+	"github.com/harepost/harepost/engine/condition"
 	"github.com/harepost/harepost/internal/customer"
 	"github.com/harepost/harepost/test/must"
 )

@@ -9,9 +9,9 @@ import (
 	"slices"
 
 	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/audit"
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/internal/core"
-	"github.com/harepost/harepost/internal/audit"
 )
 
 // The admin token can create operator tokens and API keys of the operator's account, so these must

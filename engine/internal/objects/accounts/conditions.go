@@ -3,7 +3,7 @@ package accounts
 import (
 	"fmt"
 
-	"github.com/harepost/harepost/internal/condition"
+	"github.com/harepost/harepost/engine/condition"
 	"github.com/harepost/harepost/internal/phrase"
 )
 

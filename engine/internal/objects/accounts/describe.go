@@ -5,7 +5,7 @@ import (
 	"strconv"
 
 	"github.com/harepost/harepost/engine/account"
-	"github.com/harepost/harepost/internal/audit"
+	"github.com/harepost/harepost/engine/audit"
 )
 
 // describeNewAccount returns the audit entry of an account's creation, which includes its first key.

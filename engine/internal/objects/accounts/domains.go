@@ -10,9 +10,9 @@ import (
 	"strings"
 
 	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/audit"
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/internal/core"
-	"github.com/harepost/harepost/internal/audit"
 	"github.com/harepost/harepost/internal/targeturl"
 	"github.com/harepost/harepost/transport"
 )

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/harepost/harepost/engine/fanout"
-	"github.com/harepost/harepost/internal/randtest"
+	"github.com/harepost/harepost/test/randtest"
 )
 
 func TestEndpointListMatchesAMapAndLeavesEarlierLists(t *testing.T) {

@@ -9,10 +9,10 @@ import (
 	"slices"
 
 	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/audit"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/stored/record"
-	"github.com/harepost/harepost/internal/audit"
 )
 
 // maxImportBytes bounds the command of an import, which also rewrites the types that it archives.

@@ -3,11 +3,11 @@ package catalog
 import (
 	"testing"
 
+	"github.com/harepost/harepost/engine/dryrun"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/coretest"
 	"github.com/harepost/harepost/engine/internal/stored/record"
-	"github.com/harepost/harepost/internal/dryrun"
 )
 
 func TestEventTypeKeepsItsFlagsAndGroup(t *testing.T) {

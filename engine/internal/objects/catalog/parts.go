@@ -1,8 +1,8 @@
 package catalog
 
 import (
+	"github.com/harepost/harepost/engine/audit"
 	"github.com/harepost/harepost/engine/internal/stored/record"
-	"github.com/harepost/harepost/internal/audit"
 )
 
 // An Edit is the command in which [Objects.Edit] stores an object. It is valid during that call.

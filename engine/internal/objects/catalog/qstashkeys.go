@@ -5,8 +5,8 @@ import (
 	"crypto/rand"
 
 	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/audit"
 	"github.com/harepost/harepost/engine/internal/stored/record"
-	"github.com/harepost/harepost/internal/audit"
 )
 
 var keyPairKey = record.QStashKeys.Key()

@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"github.com/harepost/harepost/engine/account"
-	"github.com/harepost/harepost/internal/condition"
+	"github.com/harepost/harepost/engine/condition"
 	"github.com/harepost/harepost/internal/phrase"
 	"github.com/harepost/harepost/internal/queue"
 )

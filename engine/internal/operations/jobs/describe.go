@@ -3,6 +3,7 @@ package jobs
 import (
 	"slices"
 
+	"github.com/harepost/harepost/engine/audit"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/objects/accounts"
@@ -10,7 +11,6 @@ import (
 	"github.com/harepost/harepost/engine/internal/stored/filters"
 	"github.com/harepost/harepost/engine/job"
 	"github.com/harepost/harepost/engine/lane"
-	"github.com/harepost/harepost/internal/audit"
 )
 
 // describe returns the audit entry of an action on a job, which it names after its kind.

@@ -9,12 +9,12 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/audit"
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/views/reads"
 	"github.com/harepost/harepost/engine/job"
-	"github.com/harepost/harepost/internal/audit"
 )
 
 // A request reads at most maxRequestPages pages, of at most command.MaxControlled deliveries.

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/harepost/harepost/engine/condition"
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/state"
-	"github.com/harepost/harepost/internal/condition"
 )
 
 const (

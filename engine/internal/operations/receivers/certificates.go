@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/condition"
 	"github.com/harepost/harepost/engine/internal/objects/catalog"
-	"github.com/harepost/harepost/internal/condition"
 	"github.com/harepost/harepost/internal/credential"
 	"github.com/harepost/harepost/internal/phrase"
 )

@@ -6,10 +6,10 @@ import (
 	"fmt"
 
 	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/audit"
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/internal/stored/codec"
 	"github.com/harepost/harepost/engine/internal/stored/wire"
-	"github.com/harepost/harepost/internal/audit"
 )
 
 // The records of the audit trail, which need protocol.Release0_3. They hold no secret, and so are not

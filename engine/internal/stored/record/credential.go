@@ -6,10 +6,10 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/audit"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/internal/stored/codec"
 	"github.com/harepost/harepost/engine/internal/stored/protocol"
-	"github.com/harepost/harepost/internal/audit"
 	"github.com/harepost/harepost/internal/credential"
 )
 

@@ -10,12 +10,12 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/audit"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/stored/codec"
 	"github.com/harepost/harepost/engine/internal/stored/protocol"
 	"github.com/harepost/harepost/engine/lane"
-	"github.com/harepost/harepost/internal/audit"
 )
 
 // Endpoint is an endpoint, under its application's id and its own. Its uid has no index, because an

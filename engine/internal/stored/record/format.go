@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/audit"
 	"github.com/harepost/harepost/engine/internal/stored/codec"
 	"github.com/harepost/harepost/engine/internal/stored/protocol"
-	"github.com/harepost/harepost/internal/audit"
 	"github.com/harepost/harepost/internal/sigformat"
 )
 

@@ -4,10 +4,10 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/harepost/harepost/engine/audit"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/stored/codec"
 	"github.com/harepost/harepost/engine/internal/stored/protocol"
-	"github.com/harepost/harepost/internal/audit"
 	"github.com/harepost/harepost/internal/credential"
 	"github.com/harepost/harepost/internal/filter"
 )

@@ -7,9 +7,9 @@ import (
 	"strings"
 
 	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/audit"
 	"github.com/harepost/harepost/engine/internal/stored/codec"
 	"github.com/harepost/harepost/engine/internal/stored/protocol"
-	"github.com/harepost/harepost/internal/audit"
 )
 
 // A Kind declares how objects of type T are stored. Package catalog enforces the limits and the

@@ -5,10 +5,10 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/audit"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/internal/stored/codec"
 	"github.com/harepost/harepost/engine/internal/stored/protocol"
-	"github.com/harepost/harepost/internal/audit"
 )
 
 // A Schedule is the small part of a schedule, which each run rewrites and a new leader reads.

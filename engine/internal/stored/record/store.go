@@ -4,7 +4,7 @@ import (
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/internal/stored/codec"
 	"github.com/harepost/harepost/engine/internal/stored/protocol"
-	"github.com/harepost/harepost/internal/lineage"
+	"github.com/harepost/harepost/engine/lineage"
 )
 
 // An Identity tells the data of one server or cluster from any other. A restored backup has the same.

@@ -5,11 +5,11 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/audit"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/internal/stored/codec"
 	"github.com/harepost/harepost/engine/internal/stored/protocol"
 	"github.com/harepost/harepost/engine/lane"
-	"github.com/harepost/harepost/internal/audit"
 )
 
 // A URLGroup names the targets that each get a send for one message of QStash's API.

@@ -11,8 +11,8 @@ import (
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/stored/record"
 	"github.com/harepost/harepost/engine/internal/stored/wire"
+	"github.com/harepost/harepost/engine/lineage"
 	"github.com/harepost/harepost/engine/state"
-	"github.com/harepost/harepost/internal/lineage"
 )
 
 // A blanker overwrites the content in commands that the state has dropped since it applied them.

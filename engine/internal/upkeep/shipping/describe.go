@@ -3,10 +3,10 @@ package shipping
 import (
 	"time"
 
+	"github.com/harepost/harepost/engine/audit"
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/internal/stored/record"
-	"github.com/harepost/harepost/internal/audit"
 )
 
 // Describe implements engine.DescribeCommand. The log stores no times, but nearly all commands have one.

@@ -8,8 +8,8 @@ import (
 	"sync/atomic"
 
 	"github.com/harepost/harepost/engine/internal/core"
+	"github.com/harepost/harepost/engine/lineage"
 	"github.com/harepost/harepost/engine/state"
-	"github.com/harepost/harepost/internal/lineage"
 	"github.com/harepost/harepost/wal"
 )
 

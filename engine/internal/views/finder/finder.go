@@ -13,10 +13,10 @@ import (
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/stored/record"
 	"github.com/harepost/harepost/engine/lane"
+	"github.com/harepost/harepost/engine/search"
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/internal/keylock"
 	"github.com/harepost/harepost/internal/panics"
-	"github.com/harepost/harepost/internal/search"
 )
 
 // A budget is the work that a search may still do.

@@ -18,7 +18,7 @@ import (
 	"github.com/harepost/harepost/engine/internal/coretest"
 	"github.com/harepost/harepost/engine/internal/stored/record"
 	"github.com/harepost/harepost/engine/lane"
-	"github.com/harepost/harepost/internal/search"
+	"github.com/harepost/harepost/engine/search"
 	"github.com/harepost/harepost/test/must"
 )
 

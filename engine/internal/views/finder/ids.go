@@ -11,7 +11,7 @@ import (
 	"github.com/harepost/harepost/engine/internal/objects/accounts"
 	"github.com/harepost/harepost/engine/internal/stored/record"
 	"github.com/harepost/harepost/engine/job"
-	"github.com/harepost/harepost/internal/search"
+	"github.com/harepost/harepost/engine/search"
 )
 
 var byID = match{exact, "id"}

@@ -10,9 +10,9 @@ import (
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/stored/record"
+	"github.com/harepost/harepost/engine/search"
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/internal/phrase"
-	"github.com/harepost/harepost/internal/search"
 )
 
 // findByMarks takes the text for a mark of a request. Both steps are costly, so an exact hit skips them.

@@ -5,8 +5,8 @@ import (
 
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/engine/search"
 	"github.com/harepost/harepost/engine/state"
-	"github.com/harepost/harepost/internal/search"
 )
 
 // maxCustomers is the number of applications in which the words of a text are looked up one by one.

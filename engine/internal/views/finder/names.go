@@ -9,8 +9,8 @@ import (
 	"github.com/harepost/harepost/engine/internal/objects/accounts"
 	"github.com/harepost/harepost/engine/internal/stored/record"
 	"github.com/harepost/harepost/engine/lane"
+	"github.com/harepost/harepost/engine/search"
 	"github.com/harepost/harepost/internal/queue"
-	"github.com/harepost/harepost/internal/search"
 	"github.com/harepost/harepost/internal/weburl"
 )
 

@@ -5,7 +5,7 @@ import (
 
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/fanout"
-	"github.com/harepost/harepost/internal/search"
+	"github.com/harepost/harepost/engine/search"
 )
 
 // A rank says how well an object matches. The best is the lowest.

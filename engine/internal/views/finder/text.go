@@ -12,8 +12,8 @@ import (
 
 	"golang.org/x/net/idna"
 
+	"github.com/harepost/harepost/engine/search"
 	"github.com/harepost/harepost/internal/pasted"
-	"github.com/harepost/harepost/internal/search"
 )
 
 // A text is what a user searches for. Only one goroutine may use it.

@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/condition"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/state"
-	"github.com/harepost/harepost/internal/condition"
 )
 
 // Five attempts do not outlast a deploy if a policy or a schedule names that number. The default does, and

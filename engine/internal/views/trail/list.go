@@ -5,11 +5,11 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/audit"
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/internal/stored/record"
 	"github.com/harepost/harepost/engine/state"
-	"github.com/harepost/harepost/internal/audit"
 )
 
 // MaxExamined is how many entries one page reads at most, whether or not they match.

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/harepost/harepost/engine/audit"
 	"github.com/harepost/harepost/engine/internal/stored/record"
 	"github.com/harepost/harepost/engine/state"
-	"github.com/harepost/harepost/internal/audit"
 )
 
 // A customer can repeat changes without end, and the trail must not refuse them. So an application

@@ -5,11 +5,11 @@ import (
 	"context"
 
 	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/audit"
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/stored/record"
 	"github.com/harepost/harepost/engine/state"
-	"github.com/harepost/harepost/internal/audit"
 )
 
 // A write holds the records that store one change.

@@ -19,7 +19,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/harepost/harepost/internal/randtest"
+	"github.com/harepost/harepost/test/randtest"
 )
 
 func set(db *DB, key string, value []byte) error {
