@@ -97,7 +97,7 @@ test-e2e: ## checks: the tests of test/e2e: real servers, crashes, clusters, upg
 # The tests of traces link it themselves, from the packages that this has compiled.
 .PHONY: collector released
 collector:
-	go build -C tools/collector -o /dev/null .
+	go build -C test/collector -o /dev/null .
 
 # The last release, from which the tests of upgrades start.
 released:
@@ -120,8 +120,9 @@ race-packages:
 	CGO_ENABLED=1 go list $(RACEFLAGS) -export -test $(CONCURRENT) >/dev/null
 
 # They read files outside their module, which the cache does not see.
-test-tools: ## checks: the tests of the module in tools, which also check the chart, the alerts and the dashboard
+test-tools: ## checks: the tests of the modules tools and test/deploy, which checks the chart, the alerts and the dashboard
 	go test -C tools -vet=off -count=1 ./...
+	go test -C test/deploy -vet=off -count=1 .
 
 # One step at a time, because the benchmarks' tests need the machine alone.
 .PHONY: release-check
@@ -196,7 +197,8 @@ format:
 vet:
 	go vet ./...
 	go vet -C tools ./...
-	go vet -C tools/collector .
+	go vet -C test/collector .
+	go vet -C test/deploy .
 
 staticcheck:
 	$(TOOL) staticcheck ./...
@@ -295,17 +297,17 @@ vuln: ## checks: check reachable code against the Go vulnerability database
 	tools/vuln.sh
 
 openapi-client: ## clients: generate clients from the OpenAPI documents with npm and run them against a server
-	tools/openapi-client/run.sh
+	test/openapi-client/run.sh
 
 .PHONY: host-test
 host-test: build ## release: run the production and Docker pages in an emulated Debian, as root
-	tools/host-test/run.sh
+	test/host-test/run.sh
 
 .PHONY: lint-release
 lint-release: ## checks: actionlint and shellcheck on the workflows and scripts
 	actionlint .github/workflows/*.yml
 	shellcheck tools/licenses.sh tools/vuln.sh tools/build.sh tools/release.sh tools/sized-tests.sh tools/concurrent-packages.sh .ci/run \
-		tools/host-test/*.sh tools/host-test/guest/*.sh test/e2e/docs/testdata/production/neighbours.sh
+		test/host-test/*.sh test/host-test/guest/*.sh test/e2e/docs/testdata/production/neighbours.sh
 
 .PHONY: lint-js
 lint-js: ## checks: ESLint and strict type checks of the JavaScript that tools/jscheck/exempt.txt does not list, with npm
@@ -313,27 +315,27 @@ lint-js: ## checks: ESLint and strict type checks of the JavaScript that tools/j
 
 .PHONY: svix-clients
 svix-clients: ## clients: run Svix's client libraries and their own tests against a server; SVIX_CHECKOUT=path adds Python
-	tools/svix-clients/run.sh $(TESTFLAGS)
+	test/svix-clients/run.sh $(TESTFLAGS)
 
 .PHONY: orms
 orms: ## clients: deliver the outbox rows that Prisma and GORM insert with their defaults, with npm
-	tools/orms/run.sh $(TESTFLAGS)
+	test/orms/run.sh $(TESTFLAGS)
 
 .PHONY: qstash-client
 qstash-client: ## clients: call every method of QStash's client library against a server, also as three applications do, with npm
-	tools/npm-test.sh qstash-client $(TESTFLAGS)
+	test/npm-test.sh qstash-client $(TESTFLAGS)
 
 .PHONY: docs-libraries
 docs-libraries: ## clients: run the manual's examples that need a library, with npm; DOCS_PYTHONPATH=paths adds Python's
-	tools/docs-libraries.sh $(TESTFLAGS)
+	test/docs-libraries.sh $(TESTFLAGS)
 
 .PHONY: qstash-python
 qstash-python: ## clients: run the tests of QStash's Python library from its checkout SOURCE=path against a server, as root
-	tools/qstash-python/run.sh "$(SOURCE)" $(TESTFLAGS)
+	test/qstash-python/run.sh "$(SOURCE)" $(TESTFLAGS)
 
 .PHONY: receivers
 receivers: ## clients: test OAuth2 with oidc-provider, and signature presets and inboxes with their companies' libraries, with npm
-	tools/npm-test.sh receivers $(TESTFLAGS)
+	test/npm-test.sh receivers $(TESTFLAGS)
 
 .PHONY: browser-test
 browser-test: ## checks: test the console and the portal in Chromium, with npm; SCREENSHOTS=out/shots keeps pictures
@@ -380,4 +382,4 @@ zones: ## generators: renew the built-in time zone rules from IANA, or FROM=2026
 	tools/zones.sh "$(FROM)"
 
 clean: ## everyday: remove build and test output
-	rm -rf bin out tools/jscheck/node_modules tools/openapi-client/node_modules tools/qstash-client/node_modules tools/orms/prisma/node_modules tools/receivers/node_modules tools/svix-clients/javascript/node_modules
+	rm -rf bin out tools/jscheck/node_modules test/openapi-client/node_modules test/qstash-client/node_modules test/orms/prisma/node_modules test/receivers/node_modules test/svix-clients/javascript/node_modules

@@ -4,6 +4,9 @@ go 1.27.0
 
 toolchain go1.27.5
 
+// Tests install JavaScript packages, some of which contain Go files.
+ignore node_modules
+
 require (
 	github.com/HdrHistogram/hdrhistogram-go v1.4.0
 	github.com/RaduBerinde/btreemap v0.0.0-20260105202824-d3184786f603

@@ -1,9 +1,9 @@
-# One pull request a week for each kind of dependency. The modules under tools that replace
+# One pull request a week for each kind of dependency. The modules under test that replace
 # Harepost with ../.. must have its versions, so they are updated with it.
 version: 2
 updates:
   - package-ecosystem: gomod
-    directories: [/, /tools, /tools/*]
+    directories: [/, /tools, /test/*]
     schedule: {interval: weekly}
     cooldown: {default-days: 7}
     groups:

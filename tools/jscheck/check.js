@@ -16,7 +16,7 @@ const EXEMPT_LIST = "tools/jscheck/exempt.txt";
 const BROWSER_FOLDER = "api/internal/console/assets/";
 const BROWSER_TEST_FOLDER = "api/internal/console/browsertest/";
 const QUICKJS_FOLDER = "internal/script/worker/";
-const TEST_FOLDERS = [BROWSER_TEST_FOLDER, "tools/orms/", "tools/receivers/", "tools/svix-clients/"];
+const TEST_FOLDERS = [BROWSER_TEST_FOLDER, "test/orms/", "test/receivers/", "test/svix-clients/"];
 const OUTPUT_FOLDERS = ["bin", "out"];
 
 /** @type {import("eslint").Linter.Config[]} */

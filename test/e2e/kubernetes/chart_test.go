@@ -83,7 +83,7 @@ func readFile(t *testing.T, path string) []byte {
 func TestServerFindsDataOfReleasedManifest(t *testing.T) {
 	t.Parallel()
 	n := newNamespace(t)
-	old := n.apply(decode(t, readFile(t, "tools/deploy/testdata/0.2.0/harepost.yaml"))["StatefulSet"])
+	old := n.apply(decode(t, readFile(t, "test/deploy/testdata/0.2.0/harepost.yaml"))["StatefulSet"])
 	createShop(t, old[0])
 	old[0].Kill()
 	for _, objects := range []map[string]object{decode(t, readFile(t, "deploy/kubernetes/harepost.yaml")), render(t)} {

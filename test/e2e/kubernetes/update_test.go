@@ -82,7 +82,7 @@ func TestUpdateKeepsMajority(t *testing.T) {
 			in.restart("old old stopping", unready)
 		},
 		"over the manifest of 0.2.0": func(t *testing.T, in *installation) {
-			in.install(ready, "kubectl", "apply", "-f", root+"/tools/deploy/testdata/0.2.0/cluster.yaml")
+			in.install(ready, "kubectl", "apply", "-f", root+"/test/deploy/testdata/0.2.0/cluster.yaml")
 			in.checkUpdateWaitsForFirstPod("kubectl", "apply", "-f", manifest)
 		},
 		"over the manifest of 0.3.0 on the server side": func(t *testing.T, in *installation) {

@@ -107,7 +107,7 @@ func TestChartHasTheProgramsVersion(t *testing.T) {
 func TestGeneratedFilesAreCurrent(t *testing.T) {
 	needHelm(t)
 	dir := t.TempDir()
-	if text, err := exec.CommandContext(t.Context(), "../manifests.sh", dir).CombinedOutput(); err != nil {
+	if text, err := exec.CommandContext(t.Context(), "../../tools/manifests.sh", dir).CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, text)
 	}
 	for _, name := range []string{

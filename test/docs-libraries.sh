@@ -12,9 +12,9 @@ missing() {
 	exit 0
 }
 
-# link makes the package $2 of the folder tools/$1 available to the examples as $3.
+# link makes the package $2 of the folder test/$1 available to the examples as $3.
 link() {
-	from="$PWD/tools/$1"
+	from="$PWD/test/$1"
 	if ! cmp -s "$from/package-lock.json" "$from/node_modules/installed.json"; then
 		(cd "$from" && npm ci --include=dev --ignore-scripts --no-audit --no-fund) || missing "npm could not fetch its packages"
 		cp "$from/package-lock.json" "$from/node_modules/installed.json"

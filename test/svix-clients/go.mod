@@ -1,4 +1,4 @@
-module github.com/harepost/harepost/tools/svix-clients
+module github.com/harepost/harepost/test/svix-clients
 
 go 1.27.0
 

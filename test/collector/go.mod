@@ -1,4 +1,4 @@
-module github.com/harepost/harepost/tools/collector
+module github.com/harepost/harepost/test/collector
 
 go 1.27.0
 

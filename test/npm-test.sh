@@ -1,5 +1,5 @@
 #!/bin/sh
-# Installs the packages of a folder of tools/, and runs its tests against the binary in
+# Installs the packages of a folder of test/, and runs its tests against the binary in
 # HAREPOST_TEST_PROGRAM. Further arguments go to `node --test`. The Makefile builds the server first.
 set -eu
 cd "$(dirname "$0")/$1"
@@ -8,7 +8,7 @@ shift
 
 # missing reports a missing requirement and exits. With HAREPOST_TEST_STRICT=true that is a failure.
 missing() {
-	echo "SKIPPED: $1, so the tests of tools/$folder did not run" >&2
+	echo "SKIPPED: $1, so the tests of test/$folder did not run" >&2
 	if [ "${HAREPOST_TEST_STRICT:-}" = true ]; then exit 1; fi
 	exit 0
 }

@@ -1,4 +1,4 @@
-module github.com/harepost/harepost/tools/orms
+module github.com/harepost/harepost/test/orms
 
 go 1.27.0
 

@@ -18,5 +18,5 @@ npx openapi-typescript ../../api/openapi.json -o schema.d.ts
 npx openapi-typescript ../../api/internal/svix/openapi.json --default-non-nullable false -o svix.d.ts
 npx tsc -p .
 cd ../..
-HAREPOST_GENERATED_CLIENT="$(pwd)/tools/openapi-client/call.ts" \
+HAREPOST_GENERATED_CLIENT="$(pwd)/test/openapi-client/call.ts" \
 	go test ./test/e2e -count=1 -v -run '^TestGeneratedClient$'

@@ -3,7 +3,7 @@
 # functions of guest/scenes.sh. They wait for states, and so hold on a slow machine too.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
-vm=tools/host-test/vm.sh
+vm=test/host-test/vm.sh
 
 for tool in qemu-system-x86_64 mmdebstrap mke2fs ssh micromamba; do
 	if ! command -v "$tool" >/dev/null; then
@@ -24,7 +24,7 @@ new_machine() {
 	$vm cut
 	$vm new "$@"
 	$vm boot
-	$vm put bin/harepost tools/host-test/guest deploy docs .dockerignore test/e2e/docs/testdata/production/neighbours.sh /root/
+	$vm put bin/harepost test/host-test/guest deploy docs .dockerignore test/e2e/docs/testdata/production/neighbours.sh /root/
 	scenes prepare
 }
 
