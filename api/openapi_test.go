@@ -20,7 +20,7 @@ import (
 	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/engine/audit"
-	"github.com/harepost/harepost/internal/queue"
+	"github.com/harepost/harepost/engine/lane"
 	"github.com/harepost/harepost/internal/targeturl"
 )
 
@@ -148,9 +148,9 @@ func TestDocumentedBounds(t *testing.T) {
 		"Delivery properties idempotency_key maxLength", "DeliveryItem properties idempotency_key maxLength")
 	f(sendreq.MaxOrderingKeyChars, "Send properties ordering_key maxLength", "Delivery properties ordering_key maxLength")
 	f(sendreq.MaxFlowKeyChars, "Send properties flow_key maxLength", "Delivery properties flow_key maxLength")
-	f(queue.MaxNameBytes, "QueueName maxLength")
-	f(queue.MaxParallelism, "QueueParallelism maximum")
-	f(queue.MaxPerAccount, "QueueList properties data maxItems")
+	f(lane.MaxQueueNameBytes, "QueueName maxLength")
+	f(lane.MaxQueueParallelism, "QueueParallelism maximum")
+	f(lane.MaxQueues, "QueueList properties data maxItems")
 	f(engine.MaxRate, "Send properties rate maximum", "Destination properties rate maximum", "DestinationChange properties rate maximum")
 	f(engine.MaxParallelism, "Send properties parallelism maximum", "Destination properties parallelism maximum", "DestinationChange properties parallelism maximum")
 	f(o.Labels, "Send properties labels maxItems", "Delivery properties labels maxItems")

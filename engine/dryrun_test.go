@@ -14,7 +14,7 @@ import (
 
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/job"
-	"github.com/harepost/harepost/internal/queue"
+	"github.com/harepost/harepost/engine/lane"
 	"github.com/harepost/harepost/test/must"
 	"github.com/harepost/harepost/test/randtest"
 )
@@ -299,7 +299,7 @@ func TestDeletionOfAQueueCancelsOnlyWhatWasCounted(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		c := newCompany(t, false)
-		_, _, err := c.e.Queues().Change(t.Context(), c.a, "jobs", queue.Change{Paused: new(true)}, true)
+		_, _, err := c.e.Queues().Change(t.Context(), c.a, "jobs", lane.QueueChange{Paused: new(true)}, true)
 		c.check(err)
 		c.submit(works, inQueue)
 		asOf := c.asOf()
@@ -307,7 +307,7 @@ func TestDeletionOfAQueueCancelsOnlyWhatWasCounted(t *testing.T) {
 		c.check(err)
 		c.submit(works, inQueue) // the lag is the same again
 
-		if _, err := c.e.Queues().Delete(t.Context(), c.a, "jobs", true, asOf); !errors.Is(err, queue.ErrNotEmpty) {
+		if _, err := c.e.Queues().Delete(t.Context(), c.a, "jobs", true, asOf); !errors.Is(err, lane.ErrQueueNotEmpty) {
 			t.Fatalf("with a send that was not counted: %v", err)
 		}
 		must.Equal(t, "pending", len(c.matching(Filter{Pending: true})), 1)

@@ -15,7 +15,7 @@ import (
 	"github.com/harepost/harepost/engine/audit"
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/internal/core"
-	"github.com/harepost/harepost/internal/queue"
+	"github.com/harepost/harepost/engine/lane"
 	"github.com/harepost/harepost/test/must"
 )
 
@@ -141,8 +141,8 @@ func TestQueueInDeletionRefusesWhatItWouldCancel(t *testing.T) {
 		send := sendTo(box.target, "x")
 		send.Queue = "q"
 		_, sendErr := s.e.Send(ctx, s.a, send)
-		_, _, resumeErr := s.e.Queues().Change(ctx, s.a, "q", queue.Change{Paused: new(false)}, false)
-		_, _, createErr := s.e.Queues().Change(ctx, s.a, "q", queue.Change{}, true)
+		_, _, resumeErr := s.e.Queues().Change(ctx, s.a, "q", lane.QueueChange{Paused: new(false)}, false)
+		_, _, createErr := s.e.Queues().Change(ctx, s.a, "q", lane.QueueChange{}, true)
 		_, replayErr := s.e.Replay(ctx, s.a, dead.ID)
 		_, changeErr := s.e.Jobs().Change(ctx, s.a, dead.ID, &Change{Replay: true, NextAttemptAt: s.e.Now()})
 		for i, err := range []error{sendErr, resumeErr, createErr, replayErr, changeErr} {

@@ -16,7 +16,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/harepost/harepost/engine/command"
-	"github.com/harepost/harepost/internal/queue"
+	"github.com/harepost/harepost/engine/lane"
 	"github.com/harepost/harepost/test/must"
 	"github.com/harepost/harepost/transport"
 )
@@ -39,7 +39,7 @@ func enqueue(t *testing.T, e *Engine, a AccountID, target Target, n int, change 
 	return ids
 }
 
-func changeQueue(t *testing.T, e *Engine, a AccountID, c queue.Change) queue.Queue {
+func changeQueue(t *testing.T, e *Engine, a AccountID, c lane.QueueChange) lane.Queue {
 	t.Helper()
 	q, _, err := e.Queues().Change(t.Context(), a, "q", c, true)
 	if err != nil {
@@ -74,7 +74,7 @@ func TestQueueKeepsItsParallelismThroughRetries(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		e := openEngine(t, testOptions(t, vfs.NewMem()))
 		a := newAccount(t, e)
-		changeQueue(t, e, a, queue.Change{Parallelism: parallelism})
+		changeQueue(t, e, a, lane.QueueChange{Parallelism: parallelism})
 		enqueue(t, e, a, target, deliveries, func(s *Send) { s.Flow = Flow{Key: "f", Parallelism: 1} })
 		drain(t, e)
 		if q, err := e.Queues().Get(a, "q"); err != nil || q.Lag != 0 || q.Active != 0 {
@@ -109,7 +109,7 @@ func TestParallelismAppliesFromTheFirstAttempt(t *testing.T) {
 			}}
 			e := openEngine(t, o)
 			a := newAccount(t, e)
-			changeQueue(t, e, a, queue.Change{Parallelism: parallelism})
+			changeQueue(t, e, a, lane.QueueChange{Parallelism: parallelism})
 			enqueue(t, e, a, target, 2*parallelism, change)
 			time.Sleep(time.Second)
 			must.Equal(t, "attempts with the parallelism "+name, started.Load(), parallelism)
@@ -152,7 +152,7 @@ func TestPausedQueueStartsNoAttempt(t *testing.T) {
 					if starts.Add(1) > 1 {
 						return true
 					}
-					changeQueue(t, e, a, queue.Change{Paused: new(true)})
+					changeQueue(t, e, a, lane.QueueChange{Paused: new(true)})
 					res.Postponed = postponed
 					return !postponed
 				}}
@@ -170,7 +170,7 @@ func TestPausedQueueStartsNoAttempt(t *testing.T) {
 				open()
 			}
 			healthy.Store(true)
-			changeQueue(t, e, a, queue.Change{Paused: new(false), Parallelism: 10})
+			changeQueue(t, e, a, lane.QueueChange{Paused: new(false), Parallelism: 10})
 			if drain(t, e); starts.Load() != 51 || await(t, e, a, ids[0]).Status != StatusDelivered {
 				t.Errorf("postponed %t: %d attempts have started in all, want 51", postponed, starts.Load())
 			}
@@ -200,10 +200,10 @@ func TestDeletingQueueCancelsItsBacklog(t *testing.T) {
 
 	d.free.Store(0)
 	e.space.Check(e.state())
-	if _, _, err := e.Queues().Change(t.Context(), a, "new", queue.Change{}, true); !errors.Is(err, ErrOverloaded) {
+	if _, _, err := e.Queues().Change(t.Context(), a, "new", lane.QueueChange{}, true); !errors.Is(err, ErrOverloaded) {
 		t.Errorf("a new queue on a full disk: %v", err)
 	}
-	if _, err := e.Queues().Delete(t.Context(), a, "q", false, time.Time{}); !errors.Is(err, queue.ErrNotEmpty) {
+	if _, err := e.Queues().Delete(t.Context(), a, "q", false, time.Time{}); !errors.Is(err, lane.ErrQueueNotEmpty) {
 		t.Errorf("without cancel: %v", err)
 	}
 	if n, err := e.Queues().Delete(t.Context(), a, "q", true, time.Time{}); err != nil || n != backlog || e.state().Pending() != 0 {
@@ -222,7 +222,7 @@ func TestSendsCreateQueuesUpToTheLimit(t *testing.T) {
 	_, err := e.Queues().Delete(t.Context(), a, "q", false, time.Time{})
 	must.NoError(t, err)
 	var cmds [][]byte
-	for i := range queue.MaxPerAccount - 1 {
+	for i := range lane.MaxQueues - 1 {
 		cmds = append(cmds, command.AppendPutQueue(nil, &command.PutQueue{Account: a, Name: fmt.Sprint("old-", i)}))
 	}
 	must.NoError(t, e.core.ProposeAll(t.Context(), e.core.Term(), cmds))

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/engine/fanout"
-	"github.com/harepost/harepost/internal/queue"
+	"github.com/harepost/harepost/engine/lane"
 	"github.com/harepost/harepost/test/must"
 )
 
@@ -171,7 +171,7 @@ func TestChangeJobChangesEachDeliveryOnceIfItFailsMeanwhile(t *testing.T) {
 
 func TestJobThatRunsDeliveriesEarlyStartsAQueueInOrder(t *testing.T) {
 	eachKeeping(t, nil, func(t *testing.T, s keptShop) {
-		changeQueue(t, s.e, s.a, queue.Change{Parallelism: 10})
+		changeQueue(t, s.e, s.a, lane.QueueChange{Parallelism: 10})
 		for i := range 8 {
 			s.postOnce(fmt.Sprint("/200/0/", i), func(send *Send) { send.Queue, send.NotBefore = "q", s.e.Now().Add(oneDay) })
 		}

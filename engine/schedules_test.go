@@ -21,8 +21,8 @@ import (
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/internal/operations/schedules"
 	"github.com/harepost/harepost/engine/internal/stored/record"
+	"github.com/harepost/harepost/engine/lane"
 	"github.com/harepost/harepost/engine/state"
-	"github.com/harepost/harepost/internal/queue"
 	"github.com/harepost/harepost/test/marker"
 	"github.com/harepost/harepost/test/must"
 	"github.com/harepost/harepost/transport"
@@ -691,7 +691,7 @@ func TestEncryptedBackupKeepsSchedulesQueuesAndCallbacks(t *testing.T) {
 		secret, s := marker.New(), p.send()
 		s.Queue, s.Body = "q", []byte(secret)
 		s.Callback = &Callback{Target: s.Target, Method: "POST", Policy: s.Policy, Headers: []Header{{Name: "X-Token", Value: secret}}}
-		changeQueue(t, p.e, p.a, queue.Change{Parallelism: 2, Paused: new(true)})
+		changeQueue(t, p.e, p.a, lane.QueueChange{Parallelism: 2, Paused: new(true)})
 		p.store("s", s, 0, func(s *ScheduleSettings) { s.Cron = "@hourly" })
 		p.stepTo("2027-01-01 09:00Z")
 
@@ -707,10 +707,10 @@ func TestEncryptedBackupKeepsSchedulesQueuesAndCallbacks(t *testing.T) {
 
 		p.e = openEngine(t, p.opts)
 		p.stepTo("2027-01-01 10:00Z")
-		if q := changeQueue(t, p.e, p.a, queue.Change{}); q.Lag != 2 || q.Parallelism != 2 || !q.Paused {
+		if q := changeQueue(t, p.e, p.a, lane.QueueChange{}); q.Lag != 2 || q.Parallelism != 2 || !q.Paused {
 			t.Errorf("the restored queue is %+v", q)
 		}
-		changeQueue(t, p.e, p.a, queue.Change{Paused: new(false)})
+		changeQueue(t, p.e, p.a, lane.QueueChange{Paused: new(false)})
 		settleRuns()
 		runs := p.get("s").Recent
 		must.Equal(t, "runs", len(runs), 2)

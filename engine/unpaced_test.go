@@ -13,7 +13,7 @@ import (
 
 	"github.com/harepost/harepost/engine/condition"
 	"github.com/harepost/harepost/engine/fanout"
-	"github.com/harepost/harepost/internal/queue"
+	"github.com/harepost/harepost/engine/lane"
 	"github.com/harepost/harepost/test/must"
 	"github.com/harepost/harepost/transport"
 )
@@ -207,7 +207,7 @@ func TestJobsPassTheWaitsOfSendsToTheirURL(t *testing.T) {
 					deadID, movedID := r.send(dead), r.send(moved)
 					r.send(retried)
 					r.send(reported)
-					_, _, err := r.e.Queues().Change(t.Context(), r.a, "q", queue.Change{}, true)
+					_, _, err := r.e.Queues().Change(t.Context(), r.a, "q", lane.QueueChange{}, true)
 					must.NoError(t, err)
 					for i := range 30 {
 						s := r.job("delayed")

@@ -9,7 +9,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/harepost/harepost/engine/command"
-	"github.com/harepost/harepost/internal/queue"
+	"github.com/harepost/harepost/engine/lane"
 	"github.com/harepost/harepost/test/must"
 )
 
@@ -20,7 +20,7 @@ func TestWholeBatchWithABadSendStoresNothing(t *testing.T) {
 	e := openEngine(t, o)
 	a, target := newAccount(t, e), receiver(t, func(http.ResponseWriter, *http.Request) {})
 	var cmds [][]byte
-	for i := range queue.MaxPerAccount - 1 {
+	for i := range lane.MaxQueues - 1 {
 		cmds = append(cmds, command.AppendPutQueue(nil, &command.PutQueue{Account: a, Name: fmt.Sprint("old-", i)}))
 	}
 	must.NoError(t, e.core.ProposeAll(t.Context(), e.core.Term(), cmds))

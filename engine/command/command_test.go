@@ -12,7 +12,6 @@ import (
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/job"
 	"github.com/harepost/harepost/engine/lane"
-	"github.com/harepost/harepost/internal/queue"
 )
 
 var when = time.Date(2026, 6, 10, 14, 22, 10, 0, time.UTC)
@@ -215,7 +214,7 @@ func samples() map[Kind][]byte {
 		KindTouchKeys:     AppendTouchKeys(nil, []KeyUse{{5, 6, when.UnixMilli()}, {5, 7, -1}}),
 		KindDeleteAccount: AppendDeleteAccount(nil, 5, when.UnixMilli()),
 		KindSweepAccount:  AppendSweepAccount(nil, 5, 1000),
-		KindPutQueue:      AppendPutQueue(nil, &PutQueue{Account: 5, Name: "mail", At: 6, Change: queue.Change{Parallelism: 3, Paused: new(true)}}),
+		KindPutQueue:      AppendPutQueue(nil, &PutQueue{Account: 5, Name: "mail", At: 6, Change: lane.QueueChange{Parallelism: 3, Paused: new(true)}}),
 		KindDeleteQueue:   AppendDeleteQueue(nil, 5, "mail"),
 		KindAmend: AppendAmend(nil, &Amend{
 			Account: 5, At: 6, Job: 7, After: rec.ID, Last: true, Skipped: 2, Replay: true,

@@ -15,7 +15,7 @@ import (
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/stored/amend"
 	"github.com/harepost/harepost/engine/job"
-	"github.com/harepost/harepost/internal/queue"
+	"github.com/harepost/harepost/engine/lane"
 )
 
 // otherLayouts returns a command for each version or optional part that samples lacks.
@@ -70,7 +70,7 @@ func otherLayouts() map[string][]byte {
 		"index-begin":  AppendKeyIndex(nil, &KeyIndex{Begin: true, From: delivery.ID{6}}),
 		"accept-again": AppendAccept(nil, &Accept{Idempotent: true, Hash: [16]byte{5}, Replaces: &delivery.ID{6}, Record: []byte("r")}),
 		"trim-keep":    AppendTrim(nil, &Trim{First: 5, Last: 5, Accepted: 7, KeepDead: true}),
-		"queue-key":    AppendPutQueue(nil, &PutQueue{Account: 5, Name: "mail", At: 6, Change: queue.Change{KeyID: 7}}),
+		"queue-key":    AppendPutQueue(nil, &PutQueue{Account: 5, Name: "mail", At: 6, Change: lane.QueueChange{KeyID: 7}}),
 	}
 }
 

@@ -4,7 +4,7 @@ import (
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/internal/stored/codec"
 	"github.com/harepost/harepost/engine/internal/stored/wire"
-	"github.com/harepost/harepost/internal/queue"
+	"github.com/harepost/harepost/engine/lane"
 )
 
 // A PutQueue creates a named queue unless it exists, and changes its settings. It needs
@@ -13,16 +13,16 @@ type PutQueue struct {
 	Account account.ID
 	Name    string
 	At      int64 // Unix milliseconds
-	Change  queue.Change
+	Change  lane.QueueChange
 }
 
 func putQueueFields(c *codec.Coder, v *PutQueue) {
 	codec.ID(c, &v.Account)
 	c.String(&v.Name)
-	c.Check(queue.ValidName(v.Name))
+	c.Check(lane.ValidQueueName(v.Name))
 	c.Int64(&v.At)
 	change := &v.Change
-	c.Count(&change.Parallelism, queue.MaxParallelism)
+	c.Count(&change.Parallelism, lane.MaxQueueParallelism)
 	if c.Has(change.Paused != nil) {
 		if c.Decoding() {
 			change.Paused = new(bool)

@@ -1,5 +1,5 @@
-// Package lane defines the names and settings of lanes. A lane is one account's traffic to one
-// destination. Package scheduler runs the lanes.
+// Package lane defines the names and settings of lanes and of named queues. A lane is one account's
+// traffic to one destination. Package scheduler runs the lanes.
 package lane
 
 import (

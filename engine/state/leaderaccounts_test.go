@@ -11,7 +11,6 @@ import (
 	"github.com/harepost/harepost/engine/internal/stored/protocol"
 	"github.com/harepost/harepost/engine/internal/stored/record"
 	"github.com/harepost/harepost/engine/lane"
-	"github.com/harepost/harepost/internal/queue"
 	"github.com/harepost/harepost/test/must"
 )
 
@@ -82,7 +81,7 @@ func (l *leader) changeQueue(a account.ID) {
 		l.propose(command.AppendDeleteQueue(nil, a, leaderQueue))
 		return
 	}
-	change := queue.Change{Parallelism: l.rng.IntN(4), Paused: new(l.oneIn(3))}
+	change := lane.QueueChange{Parallelism: l.rng.IntN(4), Paused: new(l.oneIn(3))}
 	l.propose(command.AppendPutQueue(nil, &command.PutQueue{Account: a, Name: leaderQueue, At: l.now, Change: change}))
 }
 

@@ -11,12 +11,12 @@ import (
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/lane"
 	"github.com/harepost/harepost/engine/state/internal/keys"
-	"github.com/harepost/harepost/internal/queue"
 )
 
 // applyPutQueue creates or changes a named queue. The command has a batch of its own. It moves at
-// most queue.MaxParallelism deliveries, whatever the backlog.
+// most lane.MaxQueueParallelism deliveries, whatever the backlog.
 func (ap *applier) applyPutQueue(b *writeBatch, e *Entry, c command.PutQueue) error {
 	if e.Ignored = !ap.dir.Has(c.Account); e.Ignored {
 		return nil
@@ -108,7 +108,7 @@ type Queues struct{ state *State }
 func (s *State) Queues() Queues { return Queues{s} }
 
 // Get returns a queue. It costs one lookup.
-func (qs Queues) Get(a account.ID, name string) (q queue.Queue, exists bool, err error) {
+func (qs Queues) Get(a account.ID, name string) (q lane.Queue, exists bool, err error) {
 	if name == "" || !qs.state.dir.Has(a) {
 		return q, false, nil
 	}
@@ -117,7 +117,7 @@ func (qs Queues) Get(a account.ID, name string) (q queue.Queue, exists bool, err
 }
 
 // Each calls fn with the queues of an account, or of account.All, by account and name.
-func (qs Queues) Each(a account.ID, fn func(account.ID, queue.Queue)) error {
+func (qs Queues) Each(a account.ID, fn func(account.ID, lane.Queue)) error {
 	prefix := []byte{keys.SpaceNamedQueue}
 	if a != account.All {
 		prefix = keys.AppendNamedQueue(nil, a, "")
@@ -131,8 +131,8 @@ func (qs Queues) Each(a account.ID, fn func(account.ID, queue.Queue)) error {
 
 // Free returns how many more queues an account may have.
 func (qs Queues) Free(a account.ID) (int, error) {
-	free := queue.MaxPerAccount
-	err := qs.Each(a, func(account.ID, queue.Queue) { free-- })
+	free := lane.MaxQueues
+	err := qs.Each(a, func(account.ID, lane.Queue) { free-- })
 	return free, err
 }
 

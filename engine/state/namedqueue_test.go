@@ -12,8 +12,8 @@ import (
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/job"
+	"github.com/harepost/harepost/engine/lane"
 	"github.com/harepost/harepost/engine/state/internal/keys"
-	"github.com/harepost/harepost/internal/queue"
 	"github.com/harepost/harepost/test/must"
 )
 
@@ -30,7 +30,7 @@ func (o *orderFixture) enqueue(n int) (ids []delivery.ID) {
 }
 
 // change changes the queue "q" a second later, and returns the deliveries that enter their lanes.
-func (o *orderFixture) change(c queue.Change) []delivery.ID {
+func (o *orderFixture) change(c lane.QueueChange) []delivery.ID {
 	o.t.Helper()
 	o.now += 1000
 	return turns(o.apply(command.AppendPutQueue(nil, &command.PutQueue{Account: 1, Name: "q", At: o.now, Change: c})))
@@ -45,17 +45,17 @@ func (o *orderFixture) wantLag(lag int64, active int) {
 	}
 }
 
-var pause, resume = queue.Change{Paused: new(true)}, queue.Change{Paused: new(false)}
+var pause, resume = lane.QueueChange{Paused: new(true)}, lane.QueueChange{Paused: new(false)}
 
 func TestQueueGivesTurnsUpToItsParallelism(t *testing.T) {
 	o := newOrderFixture(t)
 	d := o.enqueue(7)
 	o.want("by default", o.queued(), d[0])
-	o.want("a higher parallelism", o.change(queue.Change{Parallelism: 3}), d[1], d[2])
+	o.want("a higher parallelism", o.change(lane.QueueChange{Parallelism: 3}), d[1], d[2])
 	o.want("a retry keeps its turn", o.end(d[1], 1, delivery.Retrying))
 	o.wantLag(7, 3)
 	o.want("a dead letter does not block", o.end(d[2], 1, delivery.DeadLetter), d[3])
-	o.want("a lower parallelism", o.change(queue.Change{Parallelism: 2}))
+	o.want("a lower parallelism", o.change(lane.QueueChange{Parallelism: 2}))
 	o.want("takes effect as deliveries finish", o.end(d[0], 1, delivery.Delivered))
 	o.want("a replayed delivery waits", o.control(job.Replay, d[2]))
 	o.want("in its old position", o.end(d[1], 2, delivery.Rejected), d[2])
@@ -67,7 +67,7 @@ func TestQueueGivesTurnsUpToItsParallelism(t *testing.T) {
 
 func TestPausedQueueHasNothingInLanes(t *testing.T) {
 	o := newOrderFixture(t)
-	o.change(queue.Change{Parallelism: 4})
+	o.change(lane.QueueChange{Parallelism: 4})
 	d := o.enqueue(6)
 	o.want("the pause", o.change(pause))
 	o.want("an attempt in flight fails", o.end(d[0], 1, delivery.Retrying))
@@ -85,7 +85,7 @@ func TestPausedQueueHasNothingInLanes(t *testing.T) {
 // A lane starts its deliveries by due time, so that must follow the order of the turns.
 func TestQueueTurnsNeverGoBackInTime(t *testing.T) {
 	o := newOrderFixture(t)
-	o.change(queue.Change{Parallelism: 2})
+	o.change(lane.QueueChange{Parallelism: 2})
 	d := o.enqueue(5)
 	due := func(id delivery.ID, shift time.Duration) int64 {
 		o.now += shift.Milliseconds()
@@ -105,7 +105,7 @@ func TestQueueTurnsNeverGoBackInTime(t *testing.T) {
 func TestWrongClockIsCorrectedInPausedQueue(t *testing.T) {
 	const leap = int64(time.Hour / time.Millisecond)
 	o := newOrderFixture(t)
-	o.change(queue.Change{Parallelism: 2})
+	o.change(lane.QueueChange{Parallelism: 2})
 	d, right := o.enqueue(4), o.now
 	o.now += leap
 	o.end(d[0], 1, delivery.Retrying)
@@ -130,7 +130,7 @@ func TestChangeOfQueueWritesTheSameForAnyBacklog(t *testing.T) {
 	writes := func(backlog int) (n uint32) {
 		o := newOrderFixture(t)
 		o.enqueue(backlog)
-		for _, c := range []queue.Change{{Parallelism: 5}, pause, resume} {
+		for _, c := range []lane.QueueChange{{Parallelism: 5}, pause, resume} {
 			e := Entry{Command: command.AppendPutQueue(nil, &command.PutQueue{Account: 1, Name: "q", At: o.now, Change: c})}
 			e.kind, e.payload, _ = command.Parse(e.Command)
 			ap := &o.state.applier
@@ -161,9 +161,9 @@ func TestOnlyEmptyQueueIsDeleted(t *testing.T) {
 		t.Fatal("the empty queue was not deleted")
 	}
 	must.NoError(t, o.state.db.Update(func(b *pebble.Batch) (err error) {
-		for i := range queue.MaxPerAccount {
+		for i := range lane.MaxQueues {
 			k := queueOrder(1, fmt.Sprint("other-", i))
-			err = errors.Join(err, b.Set(k.rowKey(), (&orderRow{queue: queue.New(k.name, epoch)}).append(nil, k), nil))
+			err = errors.Join(err, b.Set(k.rowKey(), (&orderRow{queue: lane.NewQueue(k.name, epoch)}).append(nil, k), nil))
 		}
 		return err
 	}))
@@ -181,7 +181,7 @@ func TestVerifyFindsInconsistentQueues(t *testing.T) {
 		"a turn is overdue":      func(r *orderRow) { r.queue.Parallelism = 2 },
 		"a head is another":      func(r *orderRow) { r.heads[0].id = delivery.MakeID(1, 1) },
 		"a turn is below low":    func(r *orderRow) { r.low = 9 },
-		"the row is malformed":   func(r *orderRow) { r.queue.Parallelism = queue.MaxParallelism + 1 },
+		"the row is malformed":   func(r *orderRow) { r.queue.Parallelism = lane.MaxQueueParallelism + 1 },
 	} {
 		o := newOrderFixture(t)
 		o.enqueue(2)

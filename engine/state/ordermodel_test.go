@@ -12,8 +12,8 @@ import (
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/internal/stored/protocol"
+	"github.com/harepost/harepost/engine/lane"
 	"github.com/harepost/harepost/engine/state/internal/keys"
-	"github.com/harepost/harepost/internal/queue"
 )
 
 // A modelOrder is the expected state of an ordering key or a named queue.
@@ -21,7 +21,7 @@ type modelOrder struct {
 	heads   []*modelDelivery
 	waiting []*modelDelivery
 
-	queue  *queue.Queue // nil for an ordering key, and for a deleted queue; without Lag and Active
+	queue  *lane.Queue // nil for an ordering key, and for a deleted queue; without Lag and Active
 	turned int64
 }
 
@@ -60,7 +60,7 @@ func (h *modelLog) join(m *modelDelivery, at int64) {
 		o.heads = nil
 	}
 	if m.rec.Queue != "" && o.queue == nil {
-		o.queue = new(queue.New(m.rec.Queue, time.UnixMilli(at).UTC()))
+		o.queue = new(lane.NewQueue(m.rec.Queue, time.UnixMilli(at).UTC()))
 	}
 	m.waits = true
 	o.waiting = append(o.waiting, m)
@@ -118,12 +118,12 @@ func (h *modelLog) queueStep() {
 		}
 		return
 	}
-	c := command.PutQueue{Account: a, Name: name, At: h.now, Change: queue.Change{Parallelism: h.rng.IntN(4)}}
+	c := command.PutQueue{Account: a, Name: name, At: h.now, Change: lane.QueueChange{Parallelism: h.rng.IntN(4)}}
 	if p := h.rng.IntN(4); p > 0 {
 		c.Change.Paused = new(p == 1)
 	}
 	h.add(command.AppendPutQueue(nil, &c))
-	o.queue = cmp.Or(o.queue, new(queue.New(name, now)))
+	o.queue = cmp.Or(o.queue, new(lane.NewQueue(name, now)))
 	wasPaused := o.paused()
 	if c.Change.ApplyTo(o.queue) {
 		o.queue.UpdatedAt = now

@@ -12,9 +12,9 @@ import (
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/internal/stored/wire"
+	"github.com/harepost/harepost/engine/lane"
 	"github.com/harepost/harepost/engine/state/internal/keys"
 	"github.com/harepost/harepost/engine/state/internal/pebbledb"
-	"github.com/harepost/harepost/internal/queue"
 )
 
 // An OrderID identifies the deliveries of an account that share an ordering key or a named queue.
@@ -77,8 +77,8 @@ type orderRow struct {
 	low   uint64 // lower bound for the numbers of the turns
 
 	// For a named queue.
-	queue  queue.Queue // without Active
-	turned int64       // when the last turn came, Unix milliseconds
+	queue  lane.Queue // without Active
+	turned int64      // when the last turn came, Unix milliseconds
 }
 
 // An orderHead is a delivery whose turn has come, or the dead letter that blocks an ordering key.
@@ -140,7 +140,7 @@ func (r *orderRow) outsideLanes() int64 {
 }
 
 // view returns a named queue as its readers see it.
-func (r *orderRow) view() queue.Queue {
+func (r *orderRow) view() lane.Queue {
 	q := r.queue
 	q.Active = len(r.heads)
 	return q
@@ -207,12 +207,12 @@ func (r *orderRow) readQueue(from *wire.Reader, name string) {
 	if from.Byte() != queueRowVersion {
 		from.Fail()
 	}
-	r.queue = queue.Queue{
-		Name: name, Parallelism: from.Int(queue.MaxParallelism), Paused: from.Bool(), Lag: from.Varint(),
+	r.queue = lane.Queue{
+		Name: name, Parallelism: from.Int(lane.MaxQueueParallelism), Paused: from.Bool(), Lag: from.Varint(),
 		CreatedAt: time.UnixMilli(from.Varint()).UTC(), UpdatedAt: time.UnixMilli(from.Varint()).UTC(),
 	}
 	r.turned, r.low = from.Varint(), from.Uvarint()
-	r.heads = make([]orderHead, from.Int(queue.MaxParallelism))
+	r.heads = make([]orderHead, from.Int(lane.MaxQueueParallelism))
 	for i := range r.heads {
 		h := &r.heads[i]
 		h.number = from.Uvarint()

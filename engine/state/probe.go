@@ -8,8 +8,8 @@ import (
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/job"
+	"github.com/harepost/harepost/engine/lane"
 	"github.com/harepost/harepost/engine/state/internal/keys"
-	"github.com/harepost/harepost/internal/queue"
 )
 
 // A command in the log must be applied. If that needs a damaged block, the server stops, and
@@ -78,7 +78,7 @@ func (s *State) probeRows(a account.ID, ids []delivery.ID, err error) error {
 
 // ProbeQueue reads the deliveries that a change of a named queue may move.
 func (s *State) ProbeQueue(a account.ID, name string) error {
-	ids, _, err := s.Queues().Pending(a, name, 0, queue.MaxParallelism)
+	ids, _, err := s.Queues().Pending(a, name, 0, lane.MaxQueueParallelism)
 	return s.probeRows(a, ids, err)
 }
 

@@ -8,7 +8,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
-	"github.com/harepost/harepost/api/internal/etag"
+	"github.com/harepost/harepost/api/internal/web"
 )
 
 // A file is a static response.
@@ -22,7 +22,7 @@ type file struct {
 func newFile(content []byte, contentType, policy string) *file {
 	return &file{
 		plain: content, contentType: contentType, policy: policy,
-		tag: etag.Of(append([]byte(policy), content...)), // a 304 would keep old headers in caches
+		tag: web.ETagOf(append([]byte(policy), content...)), // a 304 would keep old headers in caches
 	}
 }
 
@@ -43,7 +43,7 @@ func (f *file) serve(ctx *fasthttp.RequestCtx, caching string) {
 	h.Set(fasthttp.HeaderCacheControl, caching)
 	h.Set(fasthttp.HeaderVary, fasthttp.HeaderAcceptEncoding)
 	h.Set(fasthttp.HeaderETag, "W/"+f.tag) // weak, because both encodings share it
-	if etag.Listed(ctx.Request.Header.Peek(fasthttp.HeaderIfNoneMatch), f.tag) {
+	if web.ListsETag(ctx.Request.Header.Peek(fasthttp.HeaderIfNoneMatch), f.tag) {
 		ctx.SetStatusCode(fasthttp.StatusNotModified)
 		return
 	}

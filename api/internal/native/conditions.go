@@ -5,8 +5,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/harepost/harepost/api/internal/conditionview"
 	"github.com/harepost/harepost/api/internal/problem"
+	"github.com/harepost/harepost/api/internal/view"
 	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/engine/fanout"
@@ -14,7 +14,7 @@ import (
 
 // listConditions handles GET /v1/conditions.
 func (h *Handlers) listConditions(c *web.Call) error {
-	var q conditionview.Query
+	var q view.ConditionQuery
 	for k, v := range c.HTTP.QueryArgs().All() {
 		if _, err := q.Read(string(k), string(v)); err != nil {
 			return err

@@ -4,10 +4,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/harepost/harepost/api/internal/attemptview"
 	"github.com/harepost/harepost/api/internal/jsonenc"
-	"github.com/harepost/harepost/api/internal/payloadview"
 	"github.com/harepost/harepost/api/internal/sendreq"
+	"github.com/harepost/harepost/api/internal/view"
 	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/engine/fanout"
@@ -77,7 +76,7 @@ func showListedDelivery(c *web.Call, d *engine.Delivery) listedDeliveryJSON {
 type deliveryJSON struct {
 	deliveryHead
 	// The finished attempts, oldest first
-	Attempts []attemptview.Attempt `json:"attempts" schema:"maxItems: 65536"`
+	Attempts []view.Attempt `json:"attempts" schema:"maxItems: 65536"`
 	// The send's metadata, or null.
 	Metadata jsonenc.Raw `json:"metadata" schema:"type: [object, 'null'], additionalProperties: true"`
 	// The send's labels
@@ -132,8 +131,8 @@ func showDelivery(c *web.Call, d *engine.Delivery) deliveryJSON {
 	callback, failureCallback := showCallbacks(&c.Caller, d)
 	return deliveryJSON{
 		deliveryHead: showHead(c, d),
-		Attempts: jsonenc.Each(d.Attempts, func(a *engine.Attempt) attemptview.Attempt {
-			return attemptview.Show(&c.Caller, c.Caller.Scope == web.Full, a, d.Target)
+		Attempts: jsonenc.Each(d.Attempts, func(a *engine.Attempt) view.Attempt {
+			return view.ShowAttempt(&c.Caller, c.Caller.Scope == web.Full, a, d.Target)
 		}),
 		Metadata: d.Metadata, Labels: d.Labels, MaxAttempts: d.MaxAttempts, LongTimeout: longTimeout(d.Timeout),
 		AttemptsSource: showSource(d.NamesAttempts), AttemptsLeft: attemptsLeftJSON(d.AttemptsLeft),
@@ -189,7 +188,7 @@ func showPayload(to *web.Caller, d *engine.Delivery) *payloadJSON {
 		p.FailureCallbackHeaders = showHeaders(to, d.FailureCallback.Headers, &d.Params)
 	}
 	if !d.BodyDropped {
-		p.Body, p.Encoding = jsonenc.Bytes(payloadview.Body(to, d.Body, &d.Params))
+		p.Body, p.Encoding = jsonenc.Bytes(view.Body(to, d.Body, &d.Params))
 	}
 	return p
 }
@@ -197,7 +196,7 @@ func showPayload(to *web.Caller, d *engine.Delivery) *payloadJSON {
 // showHeaders returns the headers of a send or of its callback, as a caller may see them.
 func showHeaders(to *web.Caller, headers []engine.Header, p *engine.Params) jsonenc.Pairs {
 	return func(yield func(name, value string) bool) {
-		for _, h := range payloadview.Headers(to, headers, p.QStash.Redact) {
+		for _, h := range view.Headers(to, headers, p.QStash.Redact) {
 			if !yield(h.Name, h.Value) {
 				return
 			}

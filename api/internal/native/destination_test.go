@@ -7,7 +7,7 @@ import (
 
 	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine"
-	"github.com/harepost/harepost/internal/customer"
+	"github.com/harepost/harepost/engine/fanout"
 )
 
 func TestParseDestination(t *testing.T) {
@@ -40,8 +40,8 @@ func TestParseDestination(t *testing.T) {
 func TestFailingEndpointWithoutStoredAttemptsHasNoLastError(t *testing.T) {
 	since := time.Unix(1e9, 0)
 	var v destinationJSON
-	addReport(&web.Caller{}, &v, &customer.Report{Health: customer.Health{State: customer.Failing, FailingSince: since}})
-	if v.EndpointState != customer.Failing || v.FailingSince == nil || !v.FailingSince.Equal(since) || v.LastError != nil {
+	addReport(&web.Caller{}, &v, &fanout.EndpointReport{Health: fanout.Health{State: fanout.StateFailing, FailingSince: since}})
+	if v.EndpointState != fanout.StateFailing || v.FailingSince == nil || !v.FailingSince.Equal(since) || v.LastError != nil {
 		t.Errorf("the destination is %+v", v)
 	}
 }

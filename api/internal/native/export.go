@@ -6,10 +6,10 @@ import (
 
 	"github.com/valyala/fasthttp"
 
-	"github.com/harepost/harepost/api/internal/attemptview"
 	"github.com/harepost/harepost/api/internal/jsondec"
 	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/problem"
+	"github.com/harepost/harepost/api/internal/view"
 	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/engine/audit"
@@ -170,7 +170,7 @@ func (w *exportWriter) add(d engine.Exported) bool {
 		Attempts: v.Attempts[:0],
 	}
 	for i := range d.Attempts {
-		v.Attempts = append(v.Attempts, attemptview.Show(&w.viewer, w.viewer.Scope == web.Full, &d.Attempts[i], d.Target))
+		v.Attempts = append(v.Attempts, view.ShowAttempt(&w.viewer, w.viewer.Scope == web.Full, &d.Attempts[i], d.Target))
 	}
 	if m := &d.Message; m.ID.IsZero() {
 		v.OrderingKey = d.OrderingKey

@@ -4,8 +4,8 @@ import (
 	"encoding/json/jsontext"
 	"strconv"
 
-	"github.com/harepost/harepost/api/internal/attemptview"
 	"github.com/harepost/harepost/api/internal/jsonenc"
+	"github.com/harepost/harepost/api/internal/view"
 )
 
 // exportedJSON is a line of an export. Its names are flat, because they become the columns of a table.
@@ -56,7 +56,7 @@ type exportedJSON struct {
 	// Only for a message
 	Endpoint string `json:"endpoint_id,omitzero" schema:"pattern: $EndpointID"`
 	// All attempts, oldest first. They have their responses only with include=payload.
-	Attempts []attemptview.Attempt `json:"attempts" schema:"maxItems: 65536"`
+	Attempts []view.Attempt `json:"attempts" schema:"maxItems: 65536"`
 }
 
 // appendTo is [jsonenc.Append] without reflection, which would take nearly half of an export's time.
@@ -88,7 +88,7 @@ func (v *exportedJSON) appendTo(b []byte) []byte {
 }
 
 // appendAttempt leaves an attempt with any optional member to the library.
-func appendAttempt(b []byte, a attemptview.Attempt) []byte {
+func appendAttempt(b []byte, a view.Attempt) []byte {
 	if a.Target != "" || a.Manual || a.Warnings != nil || a.Body != nil || a.Encoding != "" || a.Truncated != nil || a.Headers != nil || a.Location != "" {
 		return jsonenc.Append(b, a)
 	}

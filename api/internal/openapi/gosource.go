@@ -56,7 +56,7 @@ func (t goType) at(expr ast.Expr) goType { return goType{expr, t.file, t.dir} }
 func (t goType) String() string { return types.ExprString(t.expr) }
 
 // find returns the type for a name of x-go: "native.queueJSON", or for the anonymous type of a
-// field "attemptview.Attempt.Timing".
+// field "view.Attempt.Timing".
 func (s *goSource) find(name string) (goType, error) {
 	parts := strings.Split(name, ".")
 	dir, ok := s.dirs.values[parts[0]].(string)

@@ -33,8 +33,6 @@ tags:
 
 x-packages:
   condition: engine/condition
-  conditionview: api/internal/conditionview
-  statsview: api/internal/statsview
   endpoints: api/internal/svix/endpoints
   inboxes: api/internal/svix/inboxes
   messages: api/internal/svix/messages
@@ -42,6 +40,7 @@ x-packages:
   rest: api/internal/svix/rest
   svix: api/internal/svix
   tasks: api/internal/svix/tasks
+  view: api/internal/view
 
 x-constants:
   Capabilities: [ViewBase, ViewEndpointSecret, ManageEndpointSecret, ManageEndpoint, ManageTransformations, CreateAttempts]
@@ -776,7 +775,7 @@ components:
         next_step: {examples: [{text: Its deliveries start when the queue is resumed., command: harepost queues resume imports}]}
       examples: [{id: cond_5c1f0a9be27d43a86f10, kind: queue_paused, severity: notice, owner: company, title: Queue paused, subject: {type: queue, id: imports, node: null, account: {id: acc_04t9qm2x7c3e0, name: Shop}, application: null}, since: '2026-01-31T12:00:00Z', count: 30, cause: The queue imports is paused; 30 deliveries wait., next_step: {text: Its deliveries start when the queue is resumed., command: harepost queues resume imports}}]
     Conditions:
-      x-go: conditionview.listJSON
+      x-go: view.conditionsJSON
       description: The verdict, and the conditions behind it.
       properties:
         kinds: {items: {description: A kind with its number of conditions, examples: [{kind: queue_paused, severity: notice, title: Queue paused, total: 1, customers: 0}]}}
@@ -800,15 +799,15 @@ components:
       examples: [{state: failing, failingSince: '2026-01-31T12:00:00Z', lastSuccessAt: '2026-01-31T11:58:00Z', cause: {error: tls_failure, responseStatusCode: 0, text: the target does not speak TLS, at: '2026-01-31T12:05:00Z', attemptId: atmpt_371bcYp4X4mq1XUsH5MbXDGinue, msgId: msg_371bcYp4X4mq1XUsH5MbXDGinue}, waiting: 60, filtered: 0, nextAttemptAt: '2026-01-31T12:05:12Z', waitingFor: breaker, disabledReason: null, lastDay: [{start: '2026-01-31T12:00:00Z', success: 0, fail: 14}]}]
     EndpointStats: {x-go: messages.statsJSON, description: An endpoint's attempts and waiting messages in a period, examples: [{success: 12, pending: 0, sending: 1, fail: 3, canceled: 0}]}
     StatsTotals:
-      x-go: statsview.countsJSON
+      x-go: view.countsJSON
       description: The traffic of all buckets together.
       examples: [{accepted: 1200, delivered: 1185, failed: 12, attempts: 1255, failed_attempts: 70, success_rate: 0.944, p50_ms: 81.92, p99_ms: 458.752}]
     StatsBucket:
-      x-go: statsview.bucketJSON
+      x-go: view.bucketJSON
       description: The traffic of one minute, one hour or six hours.
       examples: [{start: '2026-06-10T14:00:00Z', pending: 15, accepted: 1200, delivered: 1185, failed: 12, attempts: 1255, failed_attempts: 70, success_rate: 0.944, p50_ms: 81.92, p99_ms: 458.752}]
     Traffic:
-      x-go: statsview.Traffic
+      x-go: view.Traffic
       description: The traffic of a destination or an endpoint in the last hour, day or week.
       examples: [{counted_since: '2026-06-10T12:20:00Z', totals: {accepted: 40, delivered: 39, failed: 1, attempts: 44, failed_attempts: 5, success_rate: 0.886, p50_ms: 81.92, p99_ms: 458.752}, bucket_seconds: 21600, buckets: [{start: '2026-06-10T12:00:00Z', accepted: 40, delivered: 39, failed: 1, attempts: 44, failed_attempts: 5, success_rate: 0.886, p50_ms: 81.92, p99_ms: 458.752}]}]
     EventTypeContent:

@@ -38,17 +38,14 @@ tags:
 
 x-packages:
   api: api
-  attemptview: api/internal/attemptview
   backups: engine/backups
   condition: engine/condition
-  conditionview: api/internal/conditionview
-  statsview: api/internal/statsview
-  credentialview: api/internal/credentialview
   native: api/internal/native
   problem: api/internal/problem
   sendreq: api/internal/sendreq
   qstash: api/internal/qstash
   svix: api/internal/svix
+  view: api/internal/view
 
 x-constants:
   AccountID: '^acc_[0-9a-hjkmnp-tv-z]{12}[02468acegjmprtwy]$'
@@ -703,11 +700,11 @@ components:
         - {queue_id: hr_06k3v9d0g1h2j3k4m5n6p7q8r8, status: queued, created_at: '2026-06-10T14:22:10Z'}
         - {queue_id: hr_06k3v9d0g1h2j3k4m5n6p7q8r8, status: queued, created_at: '2026-06-10T14:22:10Z', idempotency_key: ord_123-paid, duplicate: true}
     Timing:
-      x-go: attemptview.Attempt.Timing
+      x-go: view.Attempt.Timing
       description: Durations of an attempt's phases, in milliseconds with three decimals. A skipped phase is 0.
       examples: [{dns_ms: 1.2, connect_ms: 10.1, tls_ms: 22.5, first_byte_ms: 50.2, reused: false, resumed: false, resent: false}]
     Attempt:
-      x-go: attemptview.Attempt
+      x-go: view.Attempt
       description: One delivery attempt.
       properties:
         error: {pattern: '^(timeout|connection_refused|connection_reset|dns_failure|tls_failure|address_blocked|invalid_response|http_status|oauth_failure|credential_error|script_error|expired|canceled): '}
@@ -847,15 +844,15 @@ components:
       description: An application with the number of its messages.
       examples: [{account: {id: acc_04t9qm2x7c3e0, name: platform}, application: {id: app_371bcYp4X4mq1XUsH5MbXDGinue, uid: acme, name: Acme}, messages: 1200}]
     StatsTotals:
-      x-go: statsview.countsJSON
+      x-go: view.countsJSON
       description: The traffic of all buckets together.
       examples: [{accepted: 1200, delivered: 1185, failed: 12, attempts: 1255, failed_attempts: 70, success_rate: 0.944, p50_ms: 81.92, p99_ms: 458.752}]
     StatsBucket:
-      x-go: statsview.bucketJSON
+      x-go: view.bucketJSON
       description: The traffic of one minute, one hour or six hours.
       examples: [{start: '2026-06-10T14:00:00Z', pending: 15, accepted: 1200, delivered: 1185, failed: 12, attempts: 1255, failed_attempts: 70, success_rate: 0.944, p50_ms: 81.92, p99_ms: 458.752}]
     Traffic:
-      x-go: statsview.Traffic
+      x-go: view.Traffic
       description: The traffic of a destination or an endpoint in the last hour, day or week.
       examples: [{counted_since: '2026-06-10T12:20:00Z', totals: {accepted: 40, delivered: 39, failed: 1, attempts: 44, failed_attempts: 5, success_rate: 0.886, p50_ms: 81.92, p99_ms: 458.752}, bucket_seconds: 21600, buckets: [{start: '2026-06-10T12:00:00Z', accepted: 40, delivered: 39, failed: 1, attempts: 44, failed_attempts: 5, success_rate: 0.886, p50_ms: 81.92, p99_ms: 458.752}]}]
     Disk:
@@ -1173,7 +1170,7 @@ components:
         mtls: {examples: [{certificates: [{subject: CN=webhooks, issuer: CN=Your App CA, fingerprint: '3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f', expires_at: '2027-06-10T14:22:10Z'}], ca: [], expires_at: '2027-06-10T14:22:10Z', warnings: []}]}
       examples: [{name: erp, origins: [https://api.your-app.com], oauth: {token_url: https://login.your-app.com/token, client_id: webhooks, grant_type: client_credentials, auth_method: client_secret_basic, scopes: [hooks.write], extra_params: {audience: https://api.your-app.com}, extra_headers: {}}, mtls: {certificates: [{subject: CN=webhooks, issuer: CN=Your App CA, fingerprint: '3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f', expires_at: '2027-06-10T14:22:10Z'}], ca: [], expires_at: '2027-06-10T14:22:10Z', warnings: []}, created_at: '2026-06-10T14:22:10Z', updated_at: '2026-06-10T14:22:10Z'}]
     Certificate:
-      x-go: credentialview.Certificate
+      x-go: view.Certificate
       description: A certificate, without its key.
       examples: [{subject: CN=webhooks, issuer: CN=Your App CA, fingerprint: '3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f3f', expires_at: '2027-06-10T14:22:10Z'}]
     CredentialPage:
@@ -1195,7 +1192,7 @@ components:
         next_step: {examples: [{text: Its deliveries start when the queue is resumed., command: harepost queues resume imports}]}
       examples: [{id: cond_5c1f0a9be27d43a86f10, kind: queue_paused, severity: notice, owner: company, title: Queue paused, subject: {type: queue, id: imports, node: null, account: {id: acc_04t9qm2x7c3e0, name: Shop}, application: null}, since: '2026-01-31T12:00:00Z', count: 30, cause: The queue imports is paused; 30 deliveries wait., next_step: {text: Its deliveries start when the queue is resumed., command: harepost queues resume imports}}]
     Conditions:
-      x-go: conditionview.listJSON
+      x-go: view.conditionsJSON
       description: The verdict, and the conditions behind it.
       properties:
         kinds: {items: {description: A kind with its number of conditions, examples: [{kind: queue_paused, severity: notice, title: Queue paused, total: 1, customers: 0}]}}

@@ -9,9 +9,9 @@ import (
 
 	"github.com/valyala/fasthttp"
 
-	"github.com/harepost/harepost/api/internal/payloadview"
 	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/api/internal/sendreq"
+	"github.com/harepost/harepost/api/internal/view"
 	"github.com/harepost/harepost/internal/weburl"
 )
 
@@ -68,7 +68,7 @@ func (d *draft) readHeader(name, value []byte) (err error) {
 		err = d.readFlowValue(value)
 	case "Redact-Fields":
 		s.QStash.Redact = d.Keep(value)
-		err = payloadview.CheckRedaction(s.QStash.Redact)
+		err = view.CheckRedaction(s.QStash.Redact)
 	case "Cron", "Queue-Name":
 		if !d.scheduled {
 			err = problem.Refused(string(name), "it is a header of POST /v2/schedules/{destination}; a queue takes a message at POST /v2/enqueue/{queue}/{destination}")

@@ -9,10 +9,9 @@ import (
 
 	"github.com/valyala/fasthttp"
 
-	"github.com/harepost/harepost/api/internal/attemptview"
 	"github.com/harepost/harepost/api/internal/jsonenc"
-	"github.com/harepost/harepost/api/internal/payloadview"
 	"github.com/harepost/harepost/api/internal/problem"
+	"github.com/harepost/harepost/api/internal/view"
 	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine"
 )
@@ -156,7 +155,7 @@ func showHeaders(c *web.Call, headers []engine.Header, redact string) map[string
 		return nil
 	}
 	shown := make(map[string][]string)
-	for _, h := range payloadview.Headers(&c.Caller, headers, redact) {
+	for _, h := range view.Headers(&c.Caller, headers, redact) {
 		name := textproto.CanonicalMIMEHeaderKey(h.Name)
 		shown[name] = append(shown[name], h.Value)
 	}
@@ -176,7 +175,7 @@ func showBody(c *web.Call, body []byte, p *engine.Params) []byte {
 	if c.Caller.NoPayloads {
 		return nil
 	}
-	return payloadview.Body(&c.Caller, body, p)
+	return view.Body(&c.Caller, body, p)
 }
 
 // textOrBytes returns data as text if it is UTF-8, and otherwise as bytes, which JSON has in base64.
@@ -193,7 +192,7 @@ func showResponse(c *web.Call, a *engine.Attempt) (headers map[string][]string, 
 		return nil, nil
 	}
 	if c.Caller.HidesURLs() {
-		a = attemptview.WithoutSecrets(a, "")
+		a = view.WithoutSecrets(a, "")
 	}
 	headers = make(map[string][]string)
 	for name, value := range a.Headers() {

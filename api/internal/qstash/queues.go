@@ -12,7 +12,7 @@ import (
 	"github.com/harepost/harepost/api/internal/sendreq"
 	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine"
-	"github.com/harepost/harepost/internal/queue"
+	"github.com/harepost/harepost/engine/lane"
 )
 
 // enqueue handles POST /v2/enqueue/{queue}/{destination...}.
@@ -55,7 +55,7 @@ func (a *API) getQueue(c *web.Call) error {
 // pauseQueue returns the handler of POST /v2/queues/{name}/pause or /resume.
 func (a *API) pauseQueue(paused bool) func(*web.Call) error {
 	return func(c *web.Call) error {
-		q, _, err := a.Engine.Queues().Change(c.Context, c.Account, c.PathValue("name"), queue.Change{Paused: &paused}, false)
+		q, _, err := a.Engine.Queues().Change(c.Context, c.Account, c.PathValue("name"), lane.QueueChange{Paused: &paused}, false)
 		return respondQueue(c, &q, err)
 	}
 }
@@ -72,7 +72,7 @@ func (a *API) deleteQueue(c *web.Call) error {
 	}{canceled})
 }
 
-func respondQueue(c *web.Call, q *queue.Queue, err error) error {
+func respondQueue(c *web.Call, q *lane.Queue, err error) error {
 	if errors.Is(err, engine.ErrNotFound) {
 		return fmt.Errorf("queue: %w", err)
 	} else if err != nil {
@@ -90,6 +90,6 @@ type queueJSON struct {
 	Paused      bool   `json:"paused"`
 }
 
-func showQueue(q *queue.Queue) queueJSON {
+func showQueue(q *lane.Queue) queueJSON {
 	return queueJSON{q.Name, q.Parallelism, q.CreatedAt.UnixMilli(), q.UpdatedAt.UnixMilli(), q.Lag, q.Paused}
 }

@@ -9,8 +9,8 @@ import (
 	"golang.org/x/net/http/httpguts"
 
 	"github.com/harepost/harepost/api/internal/jsondec"
-	"github.com/harepost/harepost/api/internal/payloadview"
 	"github.com/harepost/harepost/api/internal/problem"
+	"github.com/harepost/harepost/api/internal/view"
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/internal/weburl"
 )
@@ -151,7 +151,7 @@ func (r *Request) addHeader(field, name, value string) error {
 		r.Warn("header " + problem.Quote([]byte(name)) + " is not forwarded")
 		return nil
 	}
-	if payloadview.IsMask(value) && !r.KeepsMasks {
+	if view.IsMask(value) && !r.KeepsMasks {
 		return errMaskedHeader(field, name)
 	}
 	if isContentType(name) {

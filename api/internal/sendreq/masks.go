@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/harepost/harepost/api/internal/payloadview"
 	"github.com/harepost/harepost/api/internal/problem"
+	"github.com/harepost/harepost/api/internal/view"
 	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/internal/weburl"
@@ -43,7 +43,7 @@ func URLsOf(s *engine.ScheduledSend) []string {
 
 // CheckBody refuses a body that is a mask.
 func (r *Request) CheckBody() error {
-	if payloadview.IsRedacted(alias(r.Send.Body)) && !r.KeepsMasks {
+	if view.IsRedacted(alias(r.Send.Body)) && !r.KeepsMasks {
 		return errMaskedBody
 	}
 	return nil
@@ -56,8 +56,8 @@ func (r *Request) CheckBody() error {
 func KeepMasked(old, send *engine.ScheduledSend) error {
 	staysRedacted := old.QStash.Redact == "" || old.QStash.Redact == send.QStash.Redact // or the kept value could be read
 	mayKeep := staysRedacted && isSameOrigin(&old.Target, &send.Target) && old.QStash.Group == send.QStash.Group
-	if payloadview.IsRedacted(alias(send.Body)) {
-		if !mayKeep || !bytes.Equal(send.Body, payloadview.Body(&web.Caller{}, old.Body, &old.Params)) {
+	if view.IsRedacted(alias(send.Body)) {
+		if !mayKeep || !bytes.Equal(send.Body, view.Body(&web.Caller{}, old.Body, &old.Params)) {
 			return errMaskedBody
 		}
 		send.Body = old.Body
@@ -79,7 +79,7 @@ func isSameOrigin(a, b *engine.Target) bool {
 
 func keepMasked(field string, old, headers []engine.Header, mayKeep bool) error {
 	for i, h := range headers {
-		if !payloadview.IsMask(h.Value) {
+		if !view.IsMask(h.Value) {
 			continue
 		}
 		at := slices.IndexFunc(old, func(o engine.Header) bool { return strings.EqualFold(o.Name, h.Name) })

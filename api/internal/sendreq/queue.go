@@ -6,13 +6,13 @@ import (
 
 	"github.com/harepost/harepost/api/internal/fields"
 	"github.com/harepost/harepost/api/internal/problem"
-	"github.com/harepost/harepost/internal/queue"
+	"github.com/harepost/harepost/engine/lane"
 )
 
 // CheckQueueName returns an error that names the field, unless name can be a queue's.
 func CheckQueueName(field, name string) error {
-	if !queue.ValidName(name) {
-		return problem.RefusedValue(field, name, queue.NameRule)
+	if !lane.ValidQueueName(name) {
+		return problem.RefusedValue(field, name, lane.QueueNameRule)
 	}
 	return nil
 }
@@ -28,13 +28,13 @@ func (r *Request) readQueue() error {
 }
 
 // ReadQueueChange reads the settings of a queue.
-func ReadQueueChange(in *fields.Body) queue.Change {
+func ReadQueueChange(in *fields.Body) lane.QueueChange {
 	parallelism := in.Field("parallelism")
 	n := parallelism.AnyInt()
-	if parallelism.Given() && (n < 1 || n > queue.MaxParallelism) {
-		in.Check(problem.Invalid("parallelism", strconv.Itoa(n), fmt.Sprintf("from 1 to %d; a flow allows more", queue.MaxParallelism)))
+	if parallelism.Given() && (n < 1 || n > lane.MaxQueueParallelism) {
+		in.Check(problem.Invalid("parallelism", strconv.Itoa(n), fmt.Sprintf("from 1 to %d; a flow allows more", lane.MaxQueueParallelism)))
 	}
-	return queue.Change{Parallelism: n, Paused: in.Field("paused").OptBool()}
+	return lane.QueueChange{Parallelism: n, Paused: in.Field("paused").OptBool()}
 }
 
 // ReadQueueName reads a required field with the name of a queue.

@@ -11,11 +11,11 @@ import (
 	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/engine/lane"
 	"github.com/harepost/harepost/engine/lineage"
 	"github.com/harepost/harepost/internal/apicode"
 	"github.com/harepost/harepost/internal/credential"
 	"github.com/harepost/harepost/internal/panics"
-	"github.com/harepost/harepost/internal/queue"
 	"github.com/harepost/harepost/internal/syserr"
 )
 
@@ -55,7 +55,7 @@ var responses = []struct {
 	{engine.ErrNotFound, 404, "not found", ""},
 	{engine.ErrPending, 409, "", "only a finished delivery can be replayed"},
 	{engine.ErrFinished, 409, "already finished", "there is nothing left to cancel"},
-	{queue.ErrNotEmpty, 409, "queue is not empty", "wait until its deliveries have finished, or cancel them with ?cancel=true"},
+	{lane.ErrQueueNotEmpty, 409, "queue is not empty", "wait until its deliveries have finished, or cancel them with ?cancel=true"},
 	{engine.ErrBackupRunning, 409, "a backup is already running", "only one backup can run at a time; retry when it has finished"},
 	{engine.ErrPayloadGone, 409, "payload is no longer kept", "the delivery cannot be replayed; send it again"},
 	{engine.ErrSuspended, 403, "account is suspended", "ask the server's operator to lift the suspension"},

@@ -8,10 +8,10 @@ import (
 
 	"github.com/valyala/fasthttp"
 
-	"github.com/harepost/harepost/api/internal/credentialview"
 	"github.com/harepost/harepost/api/internal/fields"
 	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/svix/rest"
+	"github.com/harepost/harepost/api/internal/view"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/internal/credential"
 	"github.com/harepost/harepost/internal/targeturl"
@@ -29,7 +29,7 @@ func getSetting[T any](show func(*rest.Call, *fanout.Endpoint) *T) func(*rest.Ca
 	}
 }
 
-// oauthJSON is credentialview.OAuth with the names of this API.
+// oauthJSON is view.OAuth with the names of this API.
 type oauthJSON struct {
 	// The token server's URL, which is subject to SSRF protection
 	TokenURL string `json:"tokenUrl" schema:"maxLength: 8192"`
@@ -48,7 +48,7 @@ type oauthJSON struct {
 	ExtraHeaders map[string]string `json:"extraHeaders" schema:"additionalProperties: {maxLength: 4096}, maxProperties: 16"`
 }
 
-// jwtJSON is credentialview.JWT with the names of this API.
+// jwtJSON is view.JWT with the names of this API.
 type jwtJSON struct {
 	SigningAlgorithm string `json:"signingAlgorithm" schema:"enum: [RS256, PS256, ES256]"` // Their algorithm
 	SecretID         string `json:"secretId,omitempty" schema:"maxLength: 1024"`           // Their kid
@@ -73,9 +73,9 @@ func showOAuth(c *rest.Call, e *fanout.Endpoint) *oauthConfigJSON {
 	if o == nil {
 		return nil
 	}
-	v := oauthJSON(credentialview.ShowOAuth(&c.Caller, o))
+	v := oauthJSON(view.ShowOAuth(&c.Caller, o))
 	v.GrantType, v.AuthMethod = credential.CamelCase(v.GrantType), credential.CamelCase(v.AuthMethod)
-	return &oauthConfigJSON{v, (*jwtJSON)(credentialview.ShowJWT(o)), o.Origins, o.ByCustomer}
+	return &oauthConfigJSON{v, (*jwtJSON)(view.ShowJWT(o)), o.Origins, o.ByCustomer}
 }
 
 func putOAuth(c *rest.Call) error {
@@ -83,9 +83,9 @@ func putOAuth(c *rest.Call) error {
 	if err != nil {
 		return err
 	}
-	given := credentialview.ReadOAuth(in.Object)
+	given := view.ReadOAuth(in.Object)
 	return putPart(c, in, func(e *fanout.Endpoint, origins credential.Origins, byCustomer bool) (err error) {
-		if err := credentialview.CheckUnmasked(given); err != nil {
+		if err := view.CheckUnmasked(given); err != nil {
 			return err
 		}
 		old := e.Credential.OAuth
@@ -109,7 +109,7 @@ func putOAuth(c *rest.Call) error {
 
 func deleteOAuth(e *fanout.Endpoint) { e.Credential.OAuth = nil }
 
-// certificateJSON is credentialview.Certificate with the names of this API.
+// certificateJSON is view.Certificate with the names of this API.
 type certificateJSON struct {
 	Subject     string    `json:"subject" schema:"maxLength: 32768"`              // Whose it is
 	Issuer      string    `json:"issuer" schema:"maxLength: 32768"`               // Which authority has signed it
@@ -140,7 +140,7 @@ func showMTLS(c *rest.Call, e *fanout.Endpoint) *mtlsConfigJSON {
 		return nil
 	}
 	show := func(ders []string) []certificateJSON {
-		return credentialview.ShowCertificates(ders, func(v credentialview.Certificate) certificateJSON { return certificateJSON(v) })
+		return view.ShowCertificates(ders, func(v view.Certificate) certificateJSON { return certificateJSON(v) })
 	}
 	warnings := t.Warnings(c.Now)
 	if _, _, withheld := e.Credential.ForTokenURL(e.Target); withheld != "" {
@@ -157,7 +157,7 @@ func putMTLS(c *rest.Call) error {
 	if err != nil {
 		return err
 	}
-	asked := credentialview.ReadTLS(in.Object)
+	asked := view.ReadTLS(in.Object)
 	ca := in.Field("ca", "serverCaCert", "caCert") // the names in older libraries
 	asked.CA = ca.Text()
 	keepsCA := asked.Identity != "" && !ca.Given()

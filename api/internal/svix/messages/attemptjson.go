@@ -6,9 +6,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/harepost/harepost/api/internal/attemptview"
 	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/svix/rest"
+	"github.com/harepost/harepost/api/internal/view"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/internal/weburl"
 )
@@ -84,7 +84,7 @@ type detailsJSON struct {
 	Next    rest.Time `json:"nextAttempt" schema:"$ref: OptionalTime"` // When its retry was planned for
 }
 
-// recordJSON is attemptview.Attempt with the names of this API. It skips what the types above have.
+// recordJSON is view.Attempt with the names of this API. It skips what the types above have.
 type recordJSON struct {
 	// Its number among the message's attempts at the endpoint
 	Number int `json:"attempt" schema:"minimum: 1, examples: [1]"`
@@ -140,7 +140,7 @@ func showAttempt(c *rest.Call, a *fanout.Attempt, shown content) attemptJSON {
 		made.Tried = nil
 	}
 	readsScript := c.MayReadScripts() && !(c.ByCustomer() && made.HadCompanysVariables)
-	record := recordJSON(attemptview.Show(&c.Caller, readsScript, &made, target))
+	record := recordJSON(view.ShowAttempt(&c.Caller, readsScript, &made, target))
 	if c.ByCustomer() && isInternal(made.RemoteIP) {
 		record.RemoteIP = nil
 	}
@@ -166,7 +166,7 @@ func showAttempt(c *rest.Call, a *fanout.Attempt, shown content) attemptJSON {
 	switch {
 	case shown == withoutContent:
 		v.Response = "{}"
-	case a.HTTPStatus != 0 && (shown == hiddenContent || attemptview.HidesResponse(readsScript, &made)):
+	case a.HTTPStatus != 0 && (shown == hiddenContent || view.HidesResponse(readsScript, &made)):
 		v.Response = "HIDDEN"
 	case a.Expunged:
 		v.Response = "EXPUNGED"

@@ -7,9 +7,9 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"github.com/harepost/harepost/api/internal/jsonenc"
-	"github.com/harepost/harepost/api/internal/statsview"
 	"github.com/harepost/harepost/api/internal/svix/endpoints"
 	"github.com/harepost/harepost/api/internal/svix/rest"
+	"github.com/harepost/harepost/api/internal/view"
 	"github.com/harepost/harepost/engine"
 )
 
@@ -28,15 +28,15 @@ type statsJSON struct {
 	Fail     int64 `json:"fail" schema:"$ref: Count"`     // Failed attempts, without the messages that have ended unsent
 	Canceled int64 `json:"canceled" schema:"$ref: Count"` // Attempts that the endpoint's script has canceled
 
-	Traffic *statsview.Traffic `json:"traffic,omitzero"` // Only with the parameter period
+	Traffic *view.Traffic `json:"traffic,omitzero"` // Only with the parameter period
 }
 
 func getStats(c *rest.Call) error {
 	until := cmp.Or(c.QueryTime("until"), afterNow(c))
 	since := cmp.Or(c.QueryTime("since"), until.Add(-defaultStatsRange))
-	length, hasPeriod := statsview.Periods[c.Query("period")]
+	length, hasPeriod := view.Periods[c.Query("period")]
 	if !hasPeriod && c.Query("period") != "" {
-		c.MalformedQuery("period", "must be "+statsview.PeriodNames)
+		c.MalformedQuery("period", "must be "+view.PeriodNames)
 	}
 	switch err := c.Err(); {
 	case err != nil:
@@ -56,7 +56,7 @@ func getStats(c *rest.Call) error {
 	}
 	v := statsJSON{Success: stats.Success, Pending: stats.Pending, Sending: stats.Sending, Fail: stats.Fail, Canceled: stats.Canceled}
 	if hasPeriod {
-		v.Traffic = statsview.OfReceiver(c.Engine, engine.StatsOfEndpoint(c.Account, e.ID), length)
+		v.Traffic = view.TrafficOfReceiver(c.Engine, engine.StatsOfEndpoint(c.Account, e.ID), length)
 	}
 	return jsonenc.Respond(c.HTTP, fasthttp.StatusOK, v)
 }

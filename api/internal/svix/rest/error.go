@@ -12,7 +12,6 @@ import (
 	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/engine/fanout"
-	"github.com/harepost/harepost/internal/polling"
 )
 
 // An Error is an error response. A 422 has Violations; any other status has a Code and a Detail.
@@ -113,7 +112,7 @@ func Translate(err error) error {
 		return BadRequest("limit_reached", err.Error())
 	case errors.Is(err, fanout.ErrDisabled):
 		return BadRequest("endpoint_disabled", err.Error())
-	case errors.Is(err, polling.ErrNoAttempts):
+	case errors.Is(err, fanout.ErrNoAttempts):
 		return BadRequest("polling_endpoint", err.Error())
 	case errors.Is(err, fanout.ErrMoved):
 		return BadRequest("application_moved", err.Error())

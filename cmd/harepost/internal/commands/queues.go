@@ -13,8 +13,8 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/remote"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 	"github.com/harepost/harepost/cmd/harepost/internal/view"
+	"github.com/harepost/harepost/engine/lane"
 	"github.com/harepost/harepost/internal/phrase"
-	"github.com/harepost/harepost/internal/queue"
 )
 
 // QueuesCmd implements "harepost queues".
@@ -104,8 +104,8 @@ func (c *queuesCreateCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 
 // checkQueueParallelism also refuses 0, which the request would leave out.
 func checkQueueParallelism(n int) error {
-	if n < 1 || n > queue.MaxParallelism {
-		return exit.Usagef("--parallelism must be from 1 to %d, not %d", queue.MaxParallelism, n)
+	if n < 1 || n > lane.MaxQueueParallelism {
+		return exit.Usagef("--parallelism must be from 1 to %d, not %d", lane.MaxQueueParallelism, n)
 	}
 	return nil
 }

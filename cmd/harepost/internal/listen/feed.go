@@ -15,14 +15,13 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/svixapi"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/internal/apicall"
-	"github.com/harepost/harepost/internal/polling"
 	"github.com/harepost/harepost/internal/provider"
 	"github.com/harepost/harepost/internal/weburl"
 )
 
 const (
 	// endpointUID names the polling endpoint that all relays of an application share.
-	endpointUID = polling.ListenUID
+	endpointUID = fanout.ListenUID
 
 	// pollWait is how long a poll waits for a message. It is below the idle timeouts of common proxies.
 	pollWait = 20 * time.Second
@@ -181,7 +180,7 @@ func (f *feed) openEndpoint(ctx context.Context) error {
 	err := f.get(ctx, all.Item(endpointUID), &e)
 	if svixapi.HasStatus(err, http.StatusNotFound) {
 		// The server's own choice may be an Ed25519 key, whose private half it does not reveal.
-		in := map[string]any{"uid": endpointUID, "polling": true, "description": polling.ListenDescription, "secret": fanout.NewSecret(false)}
+		in := map[string]any{"uid": endpointUID, "polling": true, "description": fanout.ListenDescription, "secret": fanout.NewSecret(false)}
 		if err = f.call(ctx, http.MethodPost, all, in, &e); svixapi.HasStatus(err, http.StatusConflict) { // another relay was first
 			err = f.get(ctx, all.Item(endpointUID), &e)
 		}

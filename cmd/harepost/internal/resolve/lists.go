@@ -13,7 +13,6 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/job"
-	"github.com/harepost/harepost/internal/polling"
 )
 
 // maxPages bounds the requests for one list. It covers the 10,000 endpoints that an application can have.
@@ -181,7 +180,7 @@ func findOwner(ctx context.Context, r *Resolver, id string) (listing, error) {
 
 func listEndpoints(ctx context.Context, r *Resolver, _ string) (listing, error) {
 	return readPages(ctx, r.get, r.applicationPath()+"/endpoint?limit=250", maxPages, func(e named) object {
-		if e.URL == polling.URL { // a placeholder
+		if e.URL == fanout.PollingURL { // a placeholder
 			return newObject(e.ID, e.ID, e.UID, e.CreatedAt)
 		}
 		o := newObject(e.ID, e.URL, e.UID, e.CreatedAt)

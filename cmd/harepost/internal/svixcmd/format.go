@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
-	"github.com/harepost/harepost/internal/polling"
+	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/internal/weburl"
 )
 
@@ -28,7 +28,7 @@ const pollingText = "(polling)"
 
 // targetText formats an endpoint's URL, without its credentials.
 func targetText(url string) string {
-	if url == polling.URL {
+	if url == fanout.PollingURL {
 		return pollingText
 	}
 	return weburl.Mask(url)

@@ -11,7 +11,7 @@ import (
 
 	"github.com/harepost/harepost/client"
 	"github.com/harepost/harepost/cmd/harepost/internal/svixapi"
-	"github.com/harepost/harepost/internal/customer"
+	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/internal/wake"
 )
 
@@ -95,9 +95,9 @@ func (m *mover) run(ctx context.Context) error {
 	switch {
 	case m.app.Provider != "":
 		return fmt.Errorf("%s %w, because it is an inbox: on the new server, %s", m.App, ErrCannotMove, inboxes.action)
-	case m.app.Metadata[customer.MoveMark] != "":
+	case m.app.Metadata[fanout.MoveMark] != "":
 		return fmt.Errorf("%s %w: its move to %s is not finished, so run that again first", m.App, ErrCannotMove, m.From.Name)
-	case m.app.MovedTo != "" && (!isOpen || m.app.MovedTo != m.To.Name && copied.Metadata[customer.MoveMark] == ""):
+	case m.app.MovedTo != "" && (!isOpen || m.app.MovedTo != m.To.Name && copied.Metadata[fanout.MoveMark] == ""):
 		return fmt.Errorf("%s %w: it has moved to %s, so move it from there, or undo that with `harepost apps update %s --moved-to ''`", m.App, ErrCannotMove, m.app.MovedTo, m.app.ID)
 	case m.app.MovedTo != "":
 		m.result.Stage = Draining
@@ -140,20 +140,20 @@ func (m *mover) refuse(ctx context.Context) error {
 	return nil
 }
 
-// withMoveMark returns a copy of metadata with or without customer.MoveMark.
+// withMoveMark returns a copy of metadata with or without fanout.MoveMark.
 func withMoveMark(metadata map[string]string, has bool) map[string]string {
 	metadata = maps.Collect(maps.All(metadata))
-	delete(metadata, customer.MoveMark)
+	delete(metadata, fanout.MoveMark)
 	if has {
-		metadata[customer.MoveMark] = "unfinished"
+		metadata[fanout.MoveMark] = "unfinished"
 	}
 	return metadata
 }
 
-// markCopy adds or removes customer.MoveMark.
+// markCopy adds or removes fanout.MoveMark.
 func (m *mover) markCopy(ctx context.Context, has bool) error {
 	var app svixapi.App
-	if err := m.To.FanOut.Get(ctx, m.path, &app); err != nil || (app.Metadata[customer.MoveMark] != "") == has {
+	if err := m.To.FanOut.Get(ctx, m.path, &app); err != nil || (app.Metadata[fanout.MoveMark] != "") == has {
 		return err
 	}
 	_, err := m.To.FanOut.Do(ctx, http.MethodPatch, m.path, map[string]any{"metadata": withMoveMark(app.Metadata, has)}, nil)

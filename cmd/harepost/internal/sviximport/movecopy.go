@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/cmd/harepost/internal/svixapi"
-	"github.com/harepost/harepost/internal/customer"
+	"github.com/harepost/harepost/engine/fanout"
 )
 
 // copyApp gives the new server a whole copy, and then opens it for messages. Until then the copy
@@ -79,7 +79,7 @@ func (m *mover) copyApp(ctx context.Context, copied *svixapi.App, isOpen bool) e
 	return nil
 }
 
-// writeApp writes the application without its endpoints, and with customer.MoveMark.
+// writeApp writes the application without its endpoints, and with fanout.MoveMark.
 func (m *mover) writeApp(ctx context.Context, copied *svixapi.App, isOpen bool) error {
 	s, app := Subject{App: m.app.ID}, m.app
 	if isOpen {
@@ -88,7 +88,7 @@ func (m *mover) writeApp(ctx context.Context, copied *svixapi.App, isOpen bool) 
 			return err
 		} else if err := m.From.FanOut.Get(ctx, m.path, &again); err != nil {
 			return fromSource("the application", err)
-		} else if again.Metadata[customer.MoveMark] != "" {
+		} else if again.Metadata[fanout.MoveMark] != "" {
 			return cmp.Or(m.markCopy(ctx, false), fmt.Errorf("%s %w: --url and --to-url lead to the same server or cluster", m.App, ErrCannotMove))
 		}
 	} else {

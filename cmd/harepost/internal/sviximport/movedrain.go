@@ -10,8 +10,8 @@ import (
 
 	"github.com/harepost/harepost/client"
 	"github.com/harepost/harepost/cmd/harepost/internal/svixapi"
+	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/internal/credential"
-	"github.com/harepost/harepost/internal/customer"
 	"github.com/harepost/harepost/internal/phrase"
 )
 
@@ -101,7 +101,7 @@ func (m *mover) release(ctx context.Context) error {
 func (m *mover) listHeld(ctx context.Context) error {
 	m.result.Held = []string{}
 	var app svixapi.App
-	if err := m.To.FanOut.Get(ctx, m.path, &app); err != nil || app.Metadata[customer.MoveMark] == "" {
+	if err := m.To.FanOut.Get(ctx, m.path, &app); err != nil || app.Metadata[fanout.MoveMark] == "" {
 		return err
 	}
 	endpoints, err := svixapi.All[svixapi.Endpoint](ctx, m.To.FanOut, m.path+"/endpoint", nil)

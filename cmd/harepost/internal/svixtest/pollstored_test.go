@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/cmd/harepost/internal/offline"
-	"github.com/harepost/harepost/internal/polling"
+	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/test/cmdtest"
 	"github.com/harepost/harepost/test/harnesstest"
 	"github.com/harepost/harepost/test/must"
@@ -122,7 +122,7 @@ func TestEndpointOfListenDoesNotChangeTheApplication(t *testing.T) {
 	s, org := serve(t, "--retention-payload=1h")
 	app, _, _ := svixuser.Subscribe(org, 200)
 	p := newPoller(app, `"uid":"listen","description":"harepost listen"`)
-	for i := range polling.MaxConsumers {
+	for i := range fanout.MaxConsumers {
 		p.poll(fmt.Sprint("developer-", i, fromLatest))
 	}
 	msg := app.Deliver("a")
@@ -135,7 +135,7 @@ func TestEndpointOfListenDoesNotChangeTheApplication(t *testing.T) {
 	svixuser.WaitFor(t, "the payload to be dropped", func() bool { return msg.Read("").Field("payload").Object["expired"] == true })
 	p.wantBehind("")
 	p.poll("new" + fromLatest)
-	p.get(consumersPath).Count(polling.MaxConsumers)
+	p.get(consumersPath).Count(fanout.MaxConsumers)
 	s.stopAndCheck()
 }
 

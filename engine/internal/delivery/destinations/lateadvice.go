@@ -9,7 +9,6 @@ import (
 	"github.com/harepost/harepost/engine/lane"
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/internal/phrase"
-	"github.com/harepost/harepost/internal/queue"
 	"github.com/harepost/harepost/scheduler"
 )
 
@@ -67,15 +66,15 @@ func (r *Reporter) raiseLimit(late *Late, f *finding, v *scheduler.LaneView, fac
 
 // widenQueue returns the command that multiplies the parallelism of the queue in which f waits, or "".
 func (r *Reporter) widenQueue(f *finding, factor float64) string {
-	var q queue.Queue
+	var q lane.Queue
 	var exists bool
 	_ = r.core.Read(func(st *state.State) (err error) { // the queues' own check reports an error
 		q, exists, err = st.Queues().Get(f.lane.Account, f.row.Queue)
 		return err
 	})
-	if !exists || q.Parallelism == queue.MaxParallelism {
+	if !exists || q.Parallelism == lane.MaxQueueParallelism {
 		return ""
 	}
-	parallelism := roundUp(min(float64(q.Parallelism)*factor, queue.MaxParallelism))
+	parallelism := roundUp(min(float64(q.Parallelism)*factor, lane.MaxQueueParallelism))
 	return condition.Command(fmt.Sprint("queues set --parallelism ", parallelism), q.Name)
 }

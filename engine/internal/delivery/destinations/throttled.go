@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/engine/condition"
+	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/delivery/schedbridge"
-	"github.com/harepost/harepost/internal/customer"
 	"github.com/harepost/harepost/internal/phrase"
 	"github.com/harepost/harepost/scheduler"
 )
@@ -32,7 +32,7 @@ func (r *Reporter) reportThrottled(s *condition.Survey) {
 			continue
 		}
 		name := r.NameOf(l)
-		if c := r.core.CustomerOf(l.Account, name.String()); c != nil && c.Health.State == customer.Failing {
+		if c := r.core.CustomerOf(l.Account, name.String()); c != nil && c.Health.State == fanout.StateFailing {
 			continue // the endpoint reports that itself
 		}
 		subject, text := r.subject(l.Account, name)

@@ -5,8 +5,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/core"
-	"github.com/harepost/harepost/internal/polling"
 )
 
 // leases has the pages that consumers were given. There is at most one for each consumer. Under the
@@ -18,8 +18,8 @@ type leases struct {
 }
 
 type lease struct {
-	last         polling.Position // its confirmation ends the lease
-	term         uint64           // another leader may have moved or deleted the consumer since
+	last         fanout.Position // its confirmation ends the lease
+	term         uint64          // another leader may have moved or deleted the consumer since
 	since, until time.Time
 }
 
@@ -35,7 +35,7 @@ func (ls *leases) get(key consumerKey, c *core.Core) (l lease, isLive bool) {
 	return l, l.isLive(c.Term(), c.Now())
 }
 
-func (ls *leases) take(key consumerKey, last polling.Position, c *core.Core, d time.Duration) {
+func (ls *leases) take(key consumerKey, last fanout.Position, c *core.Core, d time.Duration) {
 	term, now := c.Term(), c.Now()
 	ls.mu.Lock()
 	defer ls.mu.Unlock()

@@ -13,7 +13,6 @@ import (
 	"github.com/harepost/harepost/engine/internal/intake/messages"
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/internal/filter"
-	"github.com/harepost/harepost/internal/polling"
 )
 
 // The bounds of a page. The payload that crosses maxPageBytes is still in it, within Query.MaxBytes.
@@ -44,7 +43,7 @@ type Page struct {
 }
 
 // Poll returns the next messages of an endpoint. A message whose payload is gone has Expired.
-func (s *Service) Poll(ctx context.Context, a account.ID, ep *fanout.Endpoint, q *polling.Query) (page Page, err error) {
+func (s *Service) Poll(ctx context.Context, a account.ID, ep *fanout.Endpoint, q *fanout.PollQuery) (page Page, err error) {
 	if owner, _ := s.core.State().Directory().Account(a); owner.Suspended {
 		return page, core.ErrSuspended
 	}
@@ -65,16 +64,16 @@ type reader struct {
 	*Service
 	account  account.ID
 	endpoint *fanout.Endpoint
-	query    *polling.Query
+	query    *fanout.PollQuery
 
 	page        Page
-	start       polling.Position // before the first item, or where the page ends if it has none
+	start       fanout.Position // before the first item, or where the page ends if it has none
 	openedBytes int
 }
 
 // readFromIterator reads for a caller without a consumer. An iterator that the endpoint does not have
 // is from before a restore, so the caller continues where the two lineages part.
-func (r *reader) readFromIterator(h history, t *polling.Tail) (err error) {
+func (r *reader) readFromIterator(h history, t *fanout.Tail) (err error) {
 	isKnown := false
 	if r.query.Iterator == nil {
 		r.start, err = h.PositionAt(r.account, r.endpoint.ID, r.query.After, t)
@@ -83,7 +82,7 @@ func (r *reader) readFromIterator(h history, t *polling.Tail) (err error) {
 		if t.Lineage != messages.LineageOf(r.core) {
 			shared = t.Offset
 		}
-		r.start = polling.Position{Offset: min(*r.query.Iterator, shared)}
+		r.start = fanout.Position{Offset: min(*r.query.Iterator, shared)}
 	}
 	if err != nil {
 		return err
@@ -99,18 +98,18 @@ func (r *reader) readFromIterator(h history, t *polling.Tail) (err error) {
 }
 
 // positionOf finds an iterator, which is a message's offset, or directly precedes one.
-func (r *reader) positionOf(h history, offset uint64) (p polling.Position, found bool, err error) {
+func (r *reader) positionOf(h history, offset uint64) (p fanout.Position, found bool, err error) {
 	if p, found, err = h.PositionOf(r.account, r.endpoint.ID, offset); found || err != nil {
 		return p, found, err
 	}
 	p, found, err = h.PositionOf(r.account, r.endpoint.ID, offset+1)
-	return polling.Position{Offset: offset, Number: p.Number - 1}, found, err
+	return fanout.Position{Offset: offset, Number: p.Number - 1}, found, err
 }
 
 func (r *reader) readAsConsumer(ctx context.Context, key consumerKey) error {
 	q := r.query
 	if q.Iterator != nil { // a client cannot mend an unknown one, so it continues from its position
-		if _, err := r.commit(ctx, key, r.endpoint, *q.Iterator); err != nil && !errors.Is(err, polling.ErrUnknownOffset) {
+		if _, err := r.commit(ctx, key, r.endpoint, *q.Iterator); err != nil && !errors.Is(err, fanout.ErrUnknownOffset) {
 			return err
 		}
 	}
@@ -123,7 +122,7 @@ func (r *reader) readAsConsumer(ctx context.Context, key consumerKey) error {
 		r.page = Page{Offset: stored.Offset, Done: true, IsLeased: true}
 		return nil
 	}
-	err = r.withTail(r.account, r.endpoint.ID, func(h history, t *polling.Tail) error {
+	err = r.withTail(r.account, r.endpoint.ID, func(h history, t *fanout.Tail) error {
 		if !exists && q.Latest {
 			r.start = t.Position
 		}
@@ -142,17 +141,17 @@ func (r *reader) readAsConsumer(ctx context.Context, key consumerKey) error {
 		}
 	}
 	if given, wasMoved := r.seeks.get(key, r.core); wasMoved && r.page.Offset > given.last.Offset {
-		r.seeks.take(key, polling.Position{Offset: r.page.Offset}, r.core, seekMemory)
+		r.seeks.take(key, fanout.Position{Offset: r.page.Offset}, r.core, seekMemory)
 	}
 	if n := len(r.page.Items); n > 0 && q.Lease > 0 {
-		r.leases.take(key, polling.Position{Offset: r.page.Items[n-1].Offset}, r.core, q.Lease)
+		r.leases.take(key, fanout.Position{Offset: r.page.Items[n-1].Offset}, r.core, q.Lease)
 	}
 	return nil
 }
 
 // storeStart moves the consumer past the messages that it cannot get, and so could never confirm.
 func (r *reader) storeStart(ctx context.Context) error {
-	return r.catalog.UpdateConsumer(ctx, r.account, r.endpoint, r.query.Consumer, "", func(c *polling.Consumer, now time.Time) {
+	return r.catalog.UpdateConsumer(ctx, r.account, r.endpoint, r.query.Consumer, "", func(c *fanout.Consumer, now time.Time) {
 		if r.start.Offset >= c.Offset {
 			c.Position = r.start
 		}
@@ -164,10 +163,10 @@ func (r *reader) storeStart(ctx context.Context) error {
 
 // read fills the page from r.start on. A gap after the first item ends the page, so that dropped
 // messages are always counted at the start of one.
-func (r *reader) read(h history, t *polling.Tail) (failure error) {
+func (r *reader) read(h history, t *fanout.Tail) (failure error) {
 	page, last, examined := &r.page, r.start, 0
 	page.Done = true
-	err := h.EachPolled(r.account, r.endpoint.ID, r.start.Offset+1, t, func(p polling.Position, m *state.StoredMessage) bool {
+	err := h.EachPolled(r.account, r.endpoint.ID, r.start.Offset+1, t, func(p fanout.Position, m *state.StoredMessage) bool {
 		isFull := len(page.Items) == r.query.Limit || r.openedBytes > maxPageBytes || examined == maxExamined
 		examined++
 		if isFull || len(page.Items) > 0 && (m == nil || p.Number != last.Number+1) {
@@ -182,7 +181,7 @@ func (r *reader) read(h history, t *polling.Tail) (failure error) {
 		}
 		if limit := r.query.MaxBytes; passes && limit > 0 && r.openedBytes > limit {
 			if len(page.Items) == 0 {
-				failure = &polling.TooLargeError{Bytes: r.openedBytes}
+				failure = &fanout.PollTooLargeError{Bytes: r.openedBytes}
 			}
 			page.Done = false
 			return false
@@ -191,7 +190,7 @@ func (r *reader) read(h history, t *polling.Tail) (failure error) {
 		if len(page.Items) == 0 {
 			r.start = p
 			if passes {
-				r.start = polling.Position{Offset: p.Offset - 1, Number: p.Number - 1}
+				r.start = fanout.Position{Offset: p.Offset - 1, Number: p.Number - 1}
 			}
 		}
 		if passes {

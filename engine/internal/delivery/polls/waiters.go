@@ -7,7 +7,6 @@ import (
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/state"
-	"github.com/harepost/harepost/internal/polling"
 )
 
 // waiters has a signal for each endpoint at which a poll waits. The API bounds those polls.
@@ -69,7 +68,7 @@ func (s *Service) Await(ctx context.Context, a account.ID, endpoint fanout.ID, o
 	key := endpointKey{a, endpoint}
 	for ctx.Err() == nil {
 		signal, hasArrived := s.waiters.join(key), false // before the read, so that no message falls between
-		err := s.withTail(a, endpoint, func(_ history, t *polling.Tail) error {
+		err := s.withTail(a, endpoint, func(_ history, t *fanout.Tail) error {
 			hasArrived = t.Offset > offset
 			return nil
 		})

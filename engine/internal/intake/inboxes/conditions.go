@@ -8,7 +8,6 @@ import (
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/condition"
 	"github.com/harepost/harepost/engine/fanout"
-	"github.com/harepost/harepost/internal/polling"
 )
 
 // Report is the condition.Reporter of the inboxes that forward to no enabled endpoint.
@@ -43,7 +42,7 @@ func (s *Service) reportInbox(sv *condition.Survey, a account.ID, app *fanout.Ap
 	hasListener := false
 	for ep := range view.Endpoints.All {
 		switch {
-		case polling.IsForListen(ep.Polling, ep.UID, ep.Description): // a laptop is no substitute for a disabled handler
+		case fanout.IsForListen(ep.Polling, ep.UID, ep.Description): // a laptop is no substitute for a disabled handler
 			hasListener = true
 		case !ep.Disabled:
 			return nil

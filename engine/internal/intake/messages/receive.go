@@ -7,12 +7,11 @@ import (
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/state"
-	"github.com/harepost/harepost/internal/inbox"
 )
 
 // Receive is Create for a request that an inbox has accepted. m must have that request.
 //
-// Its EventID, if any, is the provider's key. A message with that key within inbox.DuplicateWindow makes
+// Its EventID, if any, is the provider's key. A message with that key within fanout.DuplicateWindow makes
 // it a duplicate, and id is then that message's. The key is stored in the message's own command.
 func (s *Service) Receive(ctx context.Context, a account.ID, app fanout.ID, m *fanout.Message) (id fanout.ID, isDuplicate bool, err error) {
 	defer func() { s.opts.Intake.CountOverload(err) }()
@@ -44,7 +43,7 @@ func (s *Service) receive(ctx context.Context, a account.ID, app fanout.ID, m *f
 // retention may have dropped the rest.
 func (s *Service) findReceived(key eventKey) (m fanout.Message, found bool, err error) {
 	err = s.core.Read(func(st *state.State) error {
-		since, until := s.core.Clock.Span(inbox.DuplicateWindow)
+		since, until := s.core.Clock.Span(fanout.DuplicateWindow)
 		id, err := st.History().EventIDBetween(key.account, key.app, key.eventID, since, until)
 		if found = !id.IsZero(); found {
 			m.ID = fanout.IDOf(id)

@@ -14,7 +14,6 @@ import (
 	"github.com/harepost/harepost/engine/internal/stored/inorder"
 	"github.com/harepost/harepost/engine/internal/views/stats"
 	"github.com/harepost/harepost/engine/state"
-	"github.com/harepost/harepost/internal/customer"
 )
 
 const (
@@ -34,7 +33,7 @@ const (
 // A block is a message that has failed for good, and keeps an ordered endpoint's later ones waiting.
 type block struct {
 	since time.Time // the first of the failures that have led to it
-	cause *customer.Cause
+	cause *fanout.FailedRequest
 }
 
 // blockOf returns nil if an endpoint's order is not blocked, or is about to be released.
@@ -152,7 +151,7 @@ func (s *Service) BlockedTask(disableAfter time.Duration, disable func(a account
 		endpoints, first := s.blockedEndpoints(account.All)
 		for i := 0; i < len(endpoints) && ctx.Err() == nil; i++ {
 			e, err := s.examine(endpoints[i])
-			if e != nil && e.Health.Blocked && e.Health.State == customer.Failing {
+			if e != nil && e.Health.Blocked && e.Health.State == fanout.StateFailing {
 				err = disable(e.account, e.endpoint, e.Health.FailingSince)
 			}
 			runner.Advanced(ctx)

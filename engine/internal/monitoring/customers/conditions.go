@@ -18,16 +18,14 @@ import (
 	"github.com/harepost/harepost/engine/lane"
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/internal/credential"
-	"github.com/harepost/harepost/internal/customer"
 	"github.com/harepost/harepost/internal/filter"
 	"github.com/harepost/harepost/internal/panics"
 	"github.com/harepost/harepost/internal/phrase"
-	"github.com/harepost/harepost/internal/polling"
 )
 
 // judge applies the rule for failing receivers to an endpoint's health.
-func (s *Service) judge(a account.ID, endpoint fanout.ID, h *customer.Health, now time.Time) destinations.Verdict {
-	if h.State != customer.Failing {
+func (s *Service) judge(a account.ID, endpoint fanout.ID, h *fanout.Health, now time.Time) destinations.Verdict {
+	if h.State != fanout.StateFailing {
 		return destinations.Verdict{}
 	}
 	f := destinations.Failures{First: h.FailingSince, Last: now, LastSuccess: h.LastSuccess}
@@ -99,7 +97,7 @@ func (s *Service) mayFail(a account.ID, ep *fanout.Endpoint) (may bool, err erro
 // reportEndpoint adds the conditions of one endpoint, which may lack its secrets. A walk calls it only
 // for the endpoints that needsCheck or isPaused selects.
 func (s *Service) reportEndpoint(sv *condition.Survey, cache *state.HistoryCache, a account.ID, ep *fanout.Endpoint) error {
-	if ep.Polling && !polling.IsForListen(ep.Polling, ep.UID, ep.Description) {
+	if ep.Polling && !fanout.IsForListen(ep.Polling, ep.UID, ep.Description) {
 		if err := s.reportConsumers(sv, a, ep); err != nil {
 			return err
 		}
@@ -107,7 +105,7 @@ func (s *Service) reportEndpoint(sv *condition.Survey, cache *state.HistoryCache
 	paused := s.isPaused(a, ep.ID)
 	disabled := ep.Disabled && ep.DisabledReason != "" && sv.Now.Sub(ep.UpdatedAt) < day
 	expires := ep.Credential.TLS != nil && ep.Credential.TLS.ExpiresAt.Sub(sv.Now) < credential.ExpiryWarning
-	var h customer.Health
+	var h fanout.Health
 	mayFail, err := s.mayFail(a, ep)
 	if mayFail || disabled || paused {
 		h, err = s.presentHealth(a, ep)
@@ -147,20 +145,20 @@ func (s *Service) reportEndpoint(sv *condition.Survey, cache *state.HistoryCache
 		} else if h.Cause != nil {
 			why += " (" + causeText(h.Cause) + ")"
 		}
-		r.add(condition.EndpointDisabled, ep.UpdatedAt, &customer.Health{Cause: h.Cause}, r.command("endpoints enable"), "was disabled because %s", why)
+		r.add(condition.EndpointDisabled, ep.UpdatedAt, &fanout.Health{Cause: h.Cause}, r.command("endpoints enable"), "was disabled because %s", why)
 	}
-	if paused && view.Metadata[customer.MoveMark] != "" {
+	if paused && view.Metadata[fanout.MoveMark] != "" {
 		sv.Add(condition.Condition{
 			Kind: condition.DestinationPaused, Subject: r.subject, Count: h.Waiting,
 			Cause:  r.name + " is paused during its move to this server" + waitingText(h.Waiting) + ".",
 			Advice: "Do not resume it, or its messages overtake those on the old server. `harepost servers move` resumes it; if that has stopped, run it again.",
 		})
 	} else if paused {
-		r.add(condition.DestinationPaused, time.Time{}, &customer.Health{Waiting: h.Waiting},
+		r.add(condition.DestinationPaused, time.Time{}, &fanout.Health{Waiting: h.Waiting},
 			condition.Command("destinations resume", lane.FlowPrefix+r.subject.ID), "is paused%s", waitingText(h.Waiting))
 	}
 	if never != "" {
-		r.add(condition.FilterNeverMatches, ep.UpdatedAt, &customer.Health{}, r.command("endpoints filter show"), "can get no message, because its filter %s", never)
+		r.add(condition.FilterNeverMatches, ep.UpdatedAt, &fanout.Health{}, r.command("endpoints filter show"), "can get no message, because its filter %s", never)
 	} else if dropped.count > 0 {
 		r.addFiltered(&dropped)
 	}
@@ -205,7 +203,7 @@ func (r *endpointReport) command(verb string) string {
 }
 
 // add adds a condition that has the waiting messages and the cause of h. format continues the name.
-func (r *endpointReport) add(kind *condition.Kind, since time.Time, h *customer.Health, command, format string, args ...any) {
+func (r *endpointReport) add(kind *condition.Kind, since time.Time, h *fanout.Health, command, format string, args ...any) {
 	c := condition.Condition{Kind: kind, Subject: r.subject, Since: since, Count: h.Waiting, Command: command,
 		Cause: r.name + " " + fmt.Sprintf(format, args...) + "."}
 	if h.Cause != nil {
@@ -230,7 +228,7 @@ func (r *endpointReport) addFiltered(f *filtered) {
 		Cause: r.name + " has a filter that has dropped " + countText(f.count, maxFiltered, "recent message", "recent messages") + " and passed none."})
 }
 
-func causeText(c *customer.Cause) string {
+func causeText(c *fanout.FailedRequest) string {
 	if c == nil {
 		return "its attempts are no longer stored"
 	}

@@ -9,14 +9,12 @@ import (
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/condition"
 	"github.com/harepost/harepost/engine/fanout"
-	"github.com/harepost/harepost/internal/customer"
 	"github.com/harepost/harepost/internal/phrase"
-	"github.com/harepost/harepost/internal/polling"
 )
 
 // pollingHealth is presentHealth for a polling endpoint. A consumer that is away is not failing.
-func (s *Service) pollingHealth(a account.ID, ep *fanout.Endpoint) (customer.Health, error) {
-	h := customer.Health{State: customer.Idle}
+func (s *Service) pollingHealth(a account.ID, ep *fanout.Endpoint) (fanout.Health, error) {
+	h := fanout.Health{State: fanout.StateIdle}
 	list, err := s.opts.Readers(a, ep)
 	for _, c := range list {
 		h.Waiting = max(h.Waiting, int64(c.Waiting))
@@ -25,9 +23,9 @@ func (s *Service) pollingHealth(a account.ID, ep *fanout.Endpoint) (customer.Hea
 		}
 	}
 	if ep.Disabled {
-		h.State = customer.Disabled
+		h.State = fanout.StateDisabled
 	} else if s.core.Now().Sub(h.LastSuccess) < day {
-		h.State = customer.Healthy
+		h.State = fanout.StateHealthy
 	}
 	return h, err
 }
@@ -36,7 +34,7 @@ func (s *Service) pollingHealth(a account.ID, ep *fanout.Endpoint) (customer.Hea
 func (s *Service) reportConsumers(sv *condition.Survey, a account.ID, ep *fanout.Endpoint) error {
 	list, err := s.opts.Readers(a, ep)
 	sv.Examined(len(list))
-	var worst *polling.Status
+	var worst *fanout.ConsumerStatus
 	for i := range list {
 		c := &list[i]
 		if sv.Now.Sub(c.MissedAt) < day {
@@ -65,6 +63,6 @@ func (s *Service) reportConsumers(sv *condition.Survey, a account.ID, ep *fanout
 		text += fmt.Sprintf("%s; retention may drop the first at %s", phrase.Plural(worst.Waiting, "message waits", "messages wait"), worst.DropsAt.UTC().Format(time.RFC3339))
 	}
 	r := s.newEndpointReport(sv, a, view, ep)
-	r.add(condition.ConsumerBehind, worst.Oldest, &customer.Health{Waiting: int64(worst.Waiting + worst.Dropped)}, r.command("consumers list"), "%s", text)
+	r.add(condition.ConsumerBehind, worst.Oldest, &fanout.Health{Waiting: int64(worst.Waiting + worst.Dropped)}, r.command("consumers list"), "%s", text)
 	return nil
 }

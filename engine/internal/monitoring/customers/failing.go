@@ -15,7 +15,6 @@ import (
 	"github.com/harepost/harepost/engine/internal/stored/record"
 	"github.com/harepost/harepost/engine/internal/views/stats"
 	"github.com/harepost/harepost/engine/state"
-	"github.com/harepost/harepost/internal/customer"
 	"github.com/harepost/harepost/internal/phrase"
 )
 
@@ -45,7 +44,7 @@ func (s *Service) examineIfFailing(a account.ID, ep *fanout.Endpoint) (*examined
 		return nil, err
 	}
 	e, err := s.examine(stats.Subject{Account: a, ID: ep.ID})
-	if e == nil || e.Health.State != customer.Failing {
+	if e == nil || e.Health.State != fanout.StateFailing {
 		return nil, err
 	}
 	return e, nil
@@ -153,7 +152,7 @@ func (s *Service) countInUse(sv *condition.Survey, a account.ID, failing map[fan
 // AllFailingEndpoints returns a page of the failing and the disabled endpoints, in the order of their
 // accounts and applications. after is empty, or the next of the page before; next is empty on the last
 // page. The account 0 stands for all.
-func (s *Service) AllFailingEndpoints(of uint64, after string, limit int) (page []customer.Report, next string, err error) {
+func (s *Service) AllFailingEndpoints(of uint64, after string, limit int) (page []fanout.EndpointReport, next string, err error) {
 	accounts := s.core.AccountsOf(&condition.Survey{Account: of})
 	for _, a := range slices.Sorted(slices.Values(accounts)) {
 		var first error
@@ -170,7 +169,7 @@ func (s *Service) AllFailingEndpoints(of uint64, after string, limit int) (page 
 			}
 			if e != nil {
 				err = s.countLastDay(a, e.endpoint, &e.Health)
-				page = append(page, e.Report)
+				page = append(page, e.EndpointReport)
 			}
 			first = cmp.Or(first, err)
 			if len(page) == limit {

@@ -11,7 +11,6 @@ import (
 	"github.com/harepost/harepost/engine/internal/stored/inorder"
 	"github.com/harepost/harepost/engine/internal/views/stats"
 	"github.com/harepost/harepost/engine/state"
-	"github.com/harepost/harepost/internal/customer"
 )
 
 const (
@@ -23,14 +22,14 @@ const (
 
 // Health returns the health of an endpoint, or fanout.ErrNotFound. Its cost is independent of the
 // endpoint's backlog and traffic, except for one counter for each minute of the day with attempts.
-func (s *Service) Health(a uint64, app, endpoint [20]byte) (customer.Health, error) {
+func (s *Service) Health(a uint64, app, endpoint [20]byte) (fanout.Health, error) {
 	view, err := s.catalog.ViewByID(account.ID(a), app)
 	if err != nil {
-		return customer.Health{}, err
+		return fanout.Health{}, err
 	}
 	ep := view.Endpoint(endpoint)
 	if ep == nil {
-		return customer.Health{}, fmt.Errorf("endpoint %s: %w", fanout.EndpointPrefix.Format(endpoint), fanout.ErrNotFound)
+		return fanout.Health{}, fmt.Errorf("endpoint %s: %w", fanout.EndpointPrefix.Format(endpoint), fanout.ErrNotFound)
 	}
 	h, err := s.presentHealth(account.ID(a), ep)
 	if err == nil {
@@ -42,7 +41,7 @@ func (s *Service) Health(a uint64, app, endpoint [20]byte) (customer.Health, err
 }
 
 // presentHealth returns an endpoint's health without its last day.
-func (s *Service) presentHealth(a account.ID, ep *fanout.Endpoint) (h customer.Health, err error) {
+func (s *Service) presentHealth(a account.ID, ep *fanout.Endpoint) (h fanout.Health, err error) {
 	if ep.Polling {
 		return s.pollingHealth(a, ep)
 	}
@@ -74,7 +73,7 @@ func (s *Service) presentHealth(a account.ID, ep *fanout.Endpoint) (h customer.H
 		streak.Failures = nil // the present URL has not been tried
 	}
 	queue := s.destinations.Queue(state.LaneOfEndpoint(a, ep.ID))
-	h = customer.Health{LastSuccess: streak.LastSuccess, Waiting: queue.Waiting, Late: queue.Late}
+	h = fanout.Health{LastSuccess: streak.LastSuccess, Waiting: queue.Waiting, Late: queue.Late}
 	if line.Blocked {
 		h.WaitingFor = inorder.Reason
 	} else if !ep.Disabled {
@@ -91,22 +90,22 @@ func (s *Service) presentHealth(a account.ID, ep *fanout.Endpoint) (h customer.H
 	droppedSince := s.droppedFailures(a, ep, storedFrom.Time(), queue.Pending, now)
 	switch isRecent := now.Sub(lastRequest) < day; {
 	case ep.Disabled:
-		h.State, h.DisabledByServer = customer.Disabled, ep.DisabledReason != ""
+		h.State, h.DisabledByServer = fanout.StateDisabled, ep.DisabledReason != ""
 	case queue.Paused:
-		h.State = customer.Paused
+		h.State = fanout.StatePaused
 	case h.Blocked:
-		h.State, h.FailingSince = customer.Failing, blocked.since
+		h.State, h.FailingSince = fanout.StateFailing, blocked.since
 	case isDown(&streak) && (isRecent || queue.Pending > 0):
-		h.State, h.FailingSince = customer.Failing, streak.Since
+		h.State, h.FailingSince = fanout.StateFailing, streak.Since
 		if stored := ep.FailingSince; streak.LastSuccess.IsZero() && !stored.IsZero() && stored.Before(now.Add(-lookBack)) {
 			h.FailingSince = stored
 		}
 	case !droppedSince.IsZero():
-		h.State, h.FailingSince = customer.Failing, droppedSince
+		h.State, h.FailingSince = fanout.StateFailing, droppedSince
 	case isRecent:
-		h.State = customer.Healthy
+		h.State = fanout.StateHealthy
 	default:
-		h.State = customer.Idle
+		h.State = fanout.StateIdle
 	}
 	return h, nil
 }
@@ -127,12 +126,12 @@ func (s *Service) droppedFailures(a account.ID, ep *fanout.Endpoint, storedFrom 
 }
 
 // countLastDay sets h.LastDay.
-func (s *Service) countLastDay(a account.ID, ep *fanout.Endpoint, h *customer.Health) error {
+func (s *Service) countLastDay(a account.ID, ep *fanout.Endpoint, h *fanout.Health) error {
 	first := s.core.Now().UTC().Truncate(time.Hour).Add(time.Hour - day)
 	return s.core.Read(func(st *state.State) error {
 		hours, err := st.History().Hours(a, ep.App, ep.ID, first, len(h.LastDay))
 		for i, n := range hours {
-			h.LastDay[i] = customer.Hour{Start: first.Add(time.Duration(i) * time.Hour), Success: n.Success, Fail: n.Fail}
+			h.LastDay[i] = fanout.HourOfAttempts{Start: first.Add(time.Duration(i) * time.Hour), Success: n.Success, Fail: n.Fail}
 		}
 		return err
 	})

@@ -7,9 +7,9 @@ import (
 
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/condition"
+	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/views/stats"
 	"github.com/harepost/harepost/engine/lane"
-	"github.com/harepost/harepost/internal/customer"
 	"github.com/harepost/harepost/internal/phrase"
 	"github.com/harepost/harepost/internal/weburl"
 )
@@ -26,12 +26,12 @@ const (
 // UpdateMetrics finds the endpoints that get series: those that are failing, and those among the
 // destinations with series. Only the leader has any.
 func (s *Service) UpdateMetrics() {
-	var reports []*customer.Report
+	var reports []*fanout.EndpointReport
 	if s.core.IsLeader() {
 		counted, _ := s.failedEndpoints(stats.Server) // the API and the conditions report an error
 		failing, _, _ := s.findFailing(counted.List, maxFailingSeries)
 		listed := make(map[[2]string]bool)
-		add := func(r *customer.Report) {
+		add := func(r *fanout.EndpointReport) {
 			if key := [2]string{r.Account.ID, r.Endpoint.ID}; !listed[key] {
 				listed[key], reports = true, append(reports, r)
 			}
@@ -46,7 +46,7 @@ func (s *Service) UpdateMetrics() {
 			}
 		}
 		for _, e := range failing {
-			add(&e.Report)
+			add(&e.EndpointReport)
 		}
 		for a, name := range s.destinations.WithSeries {
 			if r := s.OfDestination(uint64(a), name.String()); r != nil {
@@ -77,7 +77,7 @@ func (s *Service) WriteMetrics(out io.Writer) {
 			info += "," + label("console_url", r.ConsoleURL)
 		}
 		fmt.Fprintf(out, "harepost_endpoint_info{%s} 1\n", info)
-		if r.Health.State == customer.Failing {
+		if r.Health.State == fanout.StateFailing {
 			age := max(s.core.Now().Sub(r.Health.FailingSince), 0) / time.Second
 			fmt.Fprintf(out, "harepost_endpoint_failing_seconds{%s} %d\n", key, age)
 		}

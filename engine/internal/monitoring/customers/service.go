@@ -16,8 +16,6 @@ import (
 	"github.com/harepost/harepost/engine/internal/stored/record"
 	"github.com/harepost/harepost/engine/internal/views/stats"
 	"github.com/harepost/harepost/engine/lane"
-	"github.com/harepost/harepost/internal/customer"
-	"github.com/harepost/harepost/internal/polling"
 	"github.com/harepost/harepost/internal/weburl"
 )
 
@@ -29,8 +27,8 @@ type Service struct {
 	stats        *stats.Collector
 	opts         Options
 
-	measured    atomic.Pointer[[]*customer.Report] // see UpdateMetrics
-	manyBlocked sync.Map                           // a blockedList by account.ID
+	measured    atomic.Pointer[[]*fanout.EndpointReport] // see UpdateMetrics
+	manyBlocked sync.Map                                 // a blockedList by account.ID
 }
 
 // Options configure a Service. The fields of engine.Options with these names describe them.
@@ -39,7 +37,7 @@ type Options struct {
 	NamesInMetrics bool
 
 	// Readers is polls.Service.Readers.
-	Readers func(account.ID, *fanout.Endpoint) ([]polling.Status, error)
+	Readers func(account.ID, *fanout.Endpoint) ([]fanout.ConsumerStatus, error)
 	// Watched returns the conditions that the leader has last read.
 	Watched func() []condition.Condition
 	// IsBlocked reports whether the address guard refuses a URL. A name passes unless it resolves before ctx ends.
@@ -53,7 +51,7 @@ func New(c *core.Core, cat *catalog.Service, d *destinations.Reporter, st *stats
 
 // OfEndpoint names an endpoint and its application. It returns nil if the endpoint is deleted, cannot
 // be read, or receives operational webhooks.
-func (s *Service) OfEndpoint(a uint64, app, endpoint [20]byte) *customer.Customer {
+func (s *Service) OfEndpoint(a uint64, app, endpoint [20]byte) *fanout.Customer {
 	view, err := s.catalog.ViewByID(account.ID(a), app)
 	if err != nil || view.Operational {
 		return nil
@@ -67,21 +65,21 @@ func (s *Service) OfEndpoint(a uint64, app, endpoint [20]byte) *customer.Custome
 
 // OfDestination reports on the endpoint of a destination such as "flow:ep_…", without its last day.
 // It returns nil for other destinations, and wherever OfEndpoint does.
-func (s *Service) OfDestination(a uint64, name string) *customer.Report {
+func (s *Service) OfDestination(a uint64, name string) *fanout.EndpointReport {
 	flow, isFlow := strings.CutPrefix(name, lane.FlowPrefix)
 	endpoint, ok := fanout.EndpointPrefix.Parse(flow)
 	if !isFlow || !ok {
 		return nil
 	}
 	if e, _ := s.examine(stats.Subject{Account: account.ID(a), ID: endpoint}); e != nil {
-		return &e.Report
+		return &e.EndpointReport
 	}
 	return nil
 }
 
 // An examined endpoint has its names, and its health without the last day.
 type examined struct {
-	customer.Report
+	fanout.EndpointReport
 	account  account.ID
 	endpoint *fanout.Endpoint
 }
@@ -102,7 +100,7 @@ func (s *Service) examine(endpoint stats.Subject) (*examined, error) {
 		return nil, err
 	}
 	names := nameCustomer(view, ep)
-	r := customer.Report{Account: owner, Customer: names, Health: health}
+	r := fanout.EndpointReport{Account: owner, Customer: names, Health: health}
 	if s.opts.ConsoleURL != "" {
 		r.ConsoleURL = s.opts.ConsoleURL + "/apps/" + names.App.ID + "/endpoints/" + names.Endpoint.ID + "?account_id=" + owner.ID
 	}
@@ -111,32 +109,32 @@ func (s *Service) examine(endpoint stats.Subject) (*examined, error) {
 
 // findApp returns an application with its account. The view is nil if either is deleted, or if it is
 // the hidden application.
-func (s *Service) findApp(a account.ID, app fanout.ID) (customer.Account, *catalog.View, error) {
+func (s *Service) findApp(a account.ID, app fanout.ID) (fanout.AccountName, *catalog.View, error) {
 	owner, ok := s.core.State().Directory().Account(a)
 	if !ok || app.IsZero() {
-		return customer.Account{}, nil, nil
+		return fanout.AccountName{}, nil, nil
 	}
 	view, err := s.catalog.ViewByID(a, app)
 	if errors.Is(err, fanout.ErrNotFound) || err == nil && view.Operational {
-		return customer.Account{}, nil, nil
+		return fanout.AccountName{}, nil, nil
 	}
-	return customer.Account{ID: a.String(), Name: owner.Name}, view, err
+	return fanout.AccountName{ID: a.String(), Name: owner.Name}, view, err
 }
 
-func nameCustomer(view *catalog.View, ep *fanout.Endpoint) customer.Customer {
-	return customer.Customer{App: nameApp(&view.App), Endpoint: nameEndpoint(ep), IsInbox: !view.IsCustomer()}
+func nameCustomer(view *catalog.View, ep *fanout.Endpoint) fanout.Customer {
+	return fanout.Customer{App: nameApp(&view.App), Endpoint: nameEndpoint(ep), IsInbox: !view.IsCustomer()}
 }
 
-func nameApp(app *fanout.App) customer.App {
-	return customer.App{ID: fanout.AppPrefix.Format(app.ID), UID: app.UID, Name: app.Name}
+func nameApp(app *fanout.App) fanout.AppName {
+	return fanout.AppName{ID: fanout.AppPrefix.Format(app.ID), UID: app.UID, Name: app.Name}
 }
 
-func nameEndpoint(ep *fanout.Endpoint) customer.Endpoint {
+func nameEndpoint(ep *fanout.Endpoint) fanout.EndpointName {
 	url := ep.Target.URL
 	if ep.UserInfo != "" {
 		url = strings.Replace(url, "://", "://"+weburl.Masked+"@", 1)
 	}
-	return customer.Endpoint{ID: fanout.EndpointPrefix.Format(ep.ID), UID: ep.UID, URL: url}
+	return fanout.EndpointName{ID: fanout.EndpointPrefix.Format(ep.ID), UID: ep.UID, URL: url}
 }
 
 // Subscribers counts the account's endpoints that have chosen an event type, by name or wildcard. It reads all.

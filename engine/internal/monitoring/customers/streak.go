@@ -11,7 +11,6 @@ import (
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/state"
-	"github.com/harepost/harepost/internal/customer"
 	"github.com/harepost/harepost/transport"
 )
 
@@ -61,9 +60,9 @@ func isUnreachable(f *state.AttemptFailure) bool {
 
 // causeOf describes a failure. The errors of messages are written for customers, so they reveal
 // nothing of the server's network.
-func causeOf(f *state.AttemptFailure) *customer.Cause {
+func causeOf(f *state.AttemptFailure) *fanout.FailedRequest {
 	code, text, _ := strings.Cut(cmp.Or(f.Error, string(transport.CodeHTTPStatus)+": "+strconv.Itoa(f.HTTPStatus)), ": ")
-	return &customer.Cause{
+	return &fanout.FailedRequest{
 		Code: code, Text: text, HTTPStatus: f.HTTPStatus, At: f.At,
 		Attempt: fanout.AttemptPrefix.Format(f.ID), Message: fanout.MessagePrefix.Format(fanout.IDOf(f.Message)),
 	}

@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/views/stats"
-	"github.com/harepost/harepost/internal/customer"
 )
 
 // maxPassedOver bounds the subjects that one ranking examines besides those that it lists.
@@ -14,9 +14,9 @@ const maxPassedOver = 200
 
 // BusiestApps returns the applications with the most messages in the last day. The account 0 stands
 // for all.
-func (s *Service) BusiestApps(a uint64, limit int) (customer.Top[customer.BusyApp], error) {
+func (s *Service) BusiestApps(a uint64, limit int) (fanout.Top[fanout.BusyApp], error) {
 	counted := s.stats.BusiestApps(account.ID(a))
-	top := customer.Top[customer.BusyApp]{Exact: counted.Exact, Complete: true, CountedSince: counted.CountedSince}
+	top := fanout.Top[fanout.BusyApp]{Exact: counted.Exact, Complete: true, CountedSince: counted.CountedSince}
 	for i, r := range counted.List {
 		if len(top.List) == limit || i == limit+maxPassedOver {
 			top.Complete = len(top.List) == limit
@@ -27,7 +27,7 @@ func (s *Service) BusiestApps(a uint64, limit int) (customer.Top[customer.BusyAp
 			return top, err
 		}
 		if view != nil {
-			top.List = append(top.List, customer.BusyApp{Account: owner, App: nameApp(&view.App), Messages: r.Count})
+			top.List = append(top.List, fanout.BusyApp{Account: owner, App: nameApp(&view.App), Messages: r.Count})
 		}
 	}
 	return top, nil
@@ -35,9 +35,9 @@ func (s *Service) BusiestApps(a uint64, limit int) (customer.Top[customer.BusyAp
 
 // FailingEndpoints returns the endpoints that are failing, and then others that have failed in the
 // last day. Each part begins with the most failed attempts. The account 0 stands for all.
-func (s *Service) FailingEndpoints(a uint64, limit int) (customer.Top[customer.Report], error) {
+func (s *Service) FailingEndpoints(a uint64, limit int) (fanout.Top[fanout.EndpointReport], error) {
 	counted, err := s.failedEndpoints(account.ID(a))
-	top := customer.Top[customer.Report]{Exact: counted.Exact, CountedSince: counted.CountedSince}
+	top := fanout.Top[fanout.EndpointReport]{Exact: counted.Exact, CountedSince: counted.CountedSince}
 	if err != nil {
 		return top, err
 	}
@@ -52,7 +52,7 @@ func (s *Service) FailingEndpoints(a uint64, limit int) (customer.Top[customer.R
 		if err := s.countLastDay(e.account, e.endpoint, &e.Health); err != nil {
 			return err
 		}
-		top.List = append(top.List, e.Report)
+		top.List = append(top.List, e.EndpointReport)
 		return nil
 	}
 	for _, e := range failing {
@@ -75,10 +75,10 @@ func (s *Service) FailingEndpoints(a uint64, limit int) (customer.Top[customer.R
 			return top, err
 		}
 	}
-	top.List = slices.DeleteFunc(top.List, func(e customer.Report) bool {
-		return e.Health.State != customer.Failing && e.Health.FailedAttempts() == 0
+	top.List = slices.DeleteFunc(top.List, func(e fanout.EndpointReport) bool {
+		return e.Health.State != fanout.StateFailing && e.Health.FailedAttempts() == 0
 	})
-	slices.SortStableFunc(top.List, func(x, y customer.Report) int {
+	slices.SortStableFunc(top.List, func(x, y fanout.EndpointReport) int {
 		if x.Health.FailingSince.IsZero() != y.Health.FailingSince.IsZero() {
 			return y.Health.FailingSince.Compare(x.Health.FailingSince) // the zero time comes last
 		}
@@ -107,7 +107,7 @@ func (s *Service) findFailing(list []stats.Ranked, limit int) (failing []*examin
 			if err != nil {
 				return nil, false, err
 			}
-			isFailing := e != nil && e.Health.State == customer.Failing
+			isFailing := e != nil && e.Health.State == fanout.StateFailing
 			s.stats.SetCleared(r, !isFailing)
 			if isFailing {
 				failing = append(failing, e)

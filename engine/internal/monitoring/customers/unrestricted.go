@@ -13,7 +13,6 @@ import (
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/objects/catalog"
 	"github.com/harepost/harepost/engine/internal/stored/record"
-	"github.com/harepost/harepost/internal/customer"
 	"github.com/harepost/harepost/internal/panics"
 	"github.com/harepost/harepost/internal/phrase"
 )
@@ -143,8 +142,8 @@ func (s *Service) needsPrivateAddress(ctx context.Context, ep *fanout.Endpoint) 
 const repeatedLookupWait = 250 * time.Millisecond
 
 // awaitsApproval reports whether ep fails only because its URL is not approved. No retry can change that.
-func (s *Service) awaitsApproval(a account.ID, ep *fanout.Endpoint, h *customer.Health) bool {
-	if ep.Disabled || h.State != customer.Failing || h.Cause == nil || h.Cause.Code != condition.CodeBlocked || !s.catalog.NeedsApproval(a, ep) {
+func (s *Service) awaitsApproval(a account.ID, ep *fanout.Endpoint, h *fanout.Health) bool {
+	if ep.Disabled || h.State != fanout.StateFailing || h.Cause == nil || h.Cause.Code != condition.CodeBlocked || !s.catalog.NeedsApproval(a, ep) {
 		return false
 	}
 	ctx, cancel := context.WithTimeout(s.core.Context(), repeatedLookupWait)
@@ -153,7 +152,7 @@ func (s *Service) awaitsApproval(a account.ID, ep *fanout.Endpoint, h *customer.
 }
 
 // addUnapproved reports an endpoint that awaits approval as the company's trouble, not as its customer's.
-func (r endpointReport) addUnapproved(a account.ID, h *customer.Health) {
+func (r endpointReport) addUnapproved(a account.ID, h *fanout.Health) {
 	r.subject.IsCustomer = false
 	r.survey.Add(condition.Condition{
 		Kind: condition.EndpointFailing, Subject: r.subject, Since: h.FailingSince, Count: h.Waiting, Code: h.Cause.Code,

@@ -10,7 +10,6 @@ import (
 	"github.com/harepost/harepost/engine/condition"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/core"
-	"github.com/harepost/harepost/internal/customer"
 	"github.com/harepost/harepost/internal/weburl"
 )
 
@@ -101,7 +100,7 @@ type eventCustomer struct {
 }
 
 // describe adds the report on an endpoint, if there is one, to an event about its destination.
-func (ev *event) describe(r *customer.Report) {
+func (ev *event) describe(r *fanout.EndpointReport) {
 	if r == nil {
 		return
 	}
@@ -109,7 +108,7 @@ func (ev *event) describe(r *customer.Report) {
 	app, endpoint := &ev.Customer.App, &ev.Customer.Endpoint
 	app.ID, app.UID, app.Name = r.App.ID, r.App.UID, r.App.Name
 	endpoint.ID, endpoint.UID, endpoint.URL = r.Endpoint.ID, r.Endpoint.UID, r.Endpoint.URLWithoutQuery()
-	if h := &r.Health; ev.FailingSince != nil && h.State == customer.Failing {
+	if h := &r.Health; ev.FailingSince != nil && h.State == fanout.StateFailing {
 		// The scheduler knows only the failures since this node became the leader.
 		ev.FailingSince, ev.FailingSeconds = &h.FailingSince, int64(ev.At.Sub(h.FailingSince).Seconds())
 		if h.Cause != nil {

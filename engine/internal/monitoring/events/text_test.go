@@ -8,7 +8,7 @@ import (
 
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/condition"
-	"github.com/harepost/harepost/internal/customer"
+	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/test/must"
 )
 
@@ -53,7 +53,7 @@ func TestOnlyTheEventsOwnFieldsHaveThePathOfAURL(t *testing.T) {
 	s := newScene(t)
 	var log strings.Builder
 	s.core.Logger = slog.New(slog.NewJSONHandler(&log, nil))
-	report := &customer.Report{Customer: customer.Customer{Endpoint: customer.Endpoint{ID: "ep_1", URL: url}}}
+	report := &fanout.EndpointReport{Customer: fanout.Customer{Endpoint: fanout.EndpointName{ID: "ep_1", URL: url}}}
 	for _, kind := range []string{eventFailing, eventBreakerOpened} {
 		ev := event{Type: kind, Detail: "redirect to " + url, Condition: &condition.View{Cause: "The endpoint " + url + " of Shop is failing."}}
 		ev.describe(report)

@@ -12,7 +12,6 @@ import (
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/limits/budget"
 	"github.com/harepost/harepost/engine/internal/stored/record"
-	"github.com/harepost/harepost/internal/polling"
 )
 
 func consumerKey(ep *fanout.Endpoint, name string) []byte {
@@ -20,15 +19,15 @@ func consumerKey(ep *fanout.Endpoint, name string) []byte {
 }
 
 // Consumer returns a consumer of a polling endpoint, if it exists.
-func (s *Service) Consumer(a account.ID, ep *fanout.Endpoint, name string) (_ polling.Consumer, found bool, _ error) {
+func (s *Service) Consumer(a account.ID, ep *fanout.Endpoint, name string) (_ fanout.Consumer, found bool, _ error) {
 	return load(s.store, a, record.Consumers, consumerKey(ep, name))
 }
 
 // UpdateConsumer stores the result of change, and creates the consumer if necessary. Unless action is
 // empty, the change is audited. It works while the disk is full, because consumers are few and small.
-func (s *Service) UpdateConsumer(ctx context.Context, a account.ID, ep *fanout.Endpoint, name string, action audit.Action, change func(*polling.Consumer, time.Time)) error {
-	return s.withConsumer(ctx, a, ep, name, func(w *write, old *polling.Consumer) error {
-		c := polling.Consumer{App: ep.App, Endpoint: ep.ID, Name: name, CreatedAt: w.now}
+func (s *Service) UpdateConsumer(ctx context.Context, a account.ID, ep *fanout.Endpoint, name string, action audit.Action, change func(*fanout.Consumer, time.Time)) error {
+	return s.withConsumer(ctx, a, ep, name, func(w *write, old *fanout.Consumer) error {
+		c := fanout.Consumer{App: ep.App, Endpoint: ep.ID, Name: name, CreatedAt: w.now}
 		if old != nil {
 			c = *old
 			if action == "" { // its creation has paid for the record, but not for audit entries
@@ -66,18 +65,18 @@ func (s *Service) makeRoomForConsumer(w *write, ep *fanout.Endpoint) error {
 		return true, err
 	})
 	switch {
-	case err != nil || n < polling.MaxConsumers:
+	case err != nil || n < fanout.MaxConsumers:
 		return err
-	case idlest != "" && polling.IsForListen(ep.Polling, ep.UID, ep.Description):
+	case idlest != "" && fanout.IsForListen(ep.Polling, ep.UID, ep.Description):
 		w.Delete(consumerKey(ep, idlest))
 		return nil
 	}
-	return fmt.Errorf("%w: a polling endpoint has at most %d consumers: reuse a name, or delete one", fanout.ErrLimit, polling.MaxConsumers)
+	return fmt.Errorf("%w: a polling endpoint has at most %d consumers: reuse a name, or delete one", fanout.ErrLimit, fanout.MaxConsumers)
 }
 
 // DeleteConsumer deletes a consumer, or returns ErrNotFound.
 func (s *Service) DeleteConsumer(ctx context.Context, a account.ID, ep *fanout.Endpoint, name string) error {
-	return s.withConsumer(ctx, a, ep, name, func(w *write, old *polling.Consumer) error {
+	return s.withConsumer(ctx, a, ep, name, func(w *write, old *fanout.Consumer) error {
 		if old == nil {
 			return notFound("consumer", name)
 		}
@@ -89,12 +88,12 @@ func (s *Service) DeleteConsumer(ctx context.Context, a account.ID, ep *fanout.E
 
 // withConsumer commits the changes that decide adds. It holds the application's lock, so that no
 // consumer outlives its endpoint. old is nil if the consumer does not exist.
-func (s *Service) withConsumer(ctx context.Context, a account.ID, ep *fanout.Endpoint, name string, decide func(w *write, old *polling.Consumer) error) error {
+func (s *Service) withConsumer(ctx context.Context, a account.ID, ep *fanout.Endpoint, name string, decide func(w *write, old *fanout.Consumer) error) error {
 	return s.withApp(ctx, a, ep.App, func(w *write, view *View) error {
 		if view.Endpoint(ep.ID) == nil {
 			return notFound("endpoint", fanout.EndpointPrefix.Format(ep.ID))
 		}
-		var old *polling.Consumer
+		var old *fanout.Consumer
 		if c, found, err := s.Consumer(a, ep, name); err != nil {
 			return err
 		} else if found {

@@ -5,8 +5,8 @@ import (
 
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/condition"
+	"github.com/harepost/harepost/engine/lane"
 	"github.com/harepost/harepost/internal/phrase"
-	"github.com/harepost/harepost/internal/queue"
 )
 
 // Report adds the conditions of queues to a survey.
@@ -17,10 +17,10 @@ func (s *Service) Report(survey *condition.Survey) error {
 		for i := range list {
 			report(survey, a, &list[i])
 		}
-		if len(list) >= queue.MaxPerAccount*4/5 { // sends create them, and nothing deletes them
+		if len(list) >= lane.MaxQueues*4/5 { // sends create them, and nothing deletes them
 			survey.Add(condition.Condition{
 				Kind: condition.LimitNear, Subject: condition.Subject{Type: condition.OfAccount, ID: a.String(), Account: uint64(a)}, Count: int64(len(list)),
-				Cause: fmt.Sprintf("The account has %d of at most %d queues.", len(list), queue.MaxPerAccount), Command: condition.Command("queues list"),
+				Cause: fmt.Sprintf("The account has %d of at most %d queues.", len(list), lane.MaxQueues), Command: condition.Command("queues list"),
 			})
 		}
 		if err != nil {
@@ -32,7 +32,7 @@ func (s *Service) Report(survey *condition.Survey) error {
 
 // report adds the condition of a queue, if it has one. The batch that ends a turn gives the next, so
 // a backlog without a turn would never move.
-func report(survey *condition.Survey, a account.ID, q *queue.Queue) {
+func report(survey *condition.Survey, a account.ID, q *lane.Queue) {
 	survey.Examined(1)
 	if !q.Paused && (q.Lag == 0 || q.Active > 0) {
 		return

@@ -9,12 +9,12 @@ import (
 	"github.com/harepost/harepost/engine/audit"
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/internal/core"
-	"github.com/harepost/harepost/internal/queue"
+	"github.com/harepost/harepost/engine/lane"
 )
 
 // Delete deletes a queue, or returns ErrNotFound. It works while the disk is full.
 //
-// A queue with pending deliveries gets queue.ErrNotEmpty, unless cancel is set. A job then pauses it,
+// A queue with pending deliveries gets lane.ErrQueueNotEmpty, unless cancel is set. A job then pauses it,
 // cancels them and deletes it, and Delete waits for their number. The job continues if the call is
 // interrupted. Sends to the queue, replays into it and changes of it get ErrOverloaded meanwhile.
 // Unless asOf is zero, it cancels only what a dry run with that time has counted, and otherwise keeps the queue.
@@ -33,7 +33,7 @@ func (s *Service) Delete(ctx context.Context, a account.ID, name string, cancel 
 		}
 	}
 	if !cancel {
-		return 0, fmt.Errorf("%w: the lag of %q is %d", queue.ErrNotEmpty, name, q.Lag)
+		return 0, fmt.Errorf("%w: the lag of %q is %d", lane.ErrQueueNotEmpty, name, q.Lag)
 	}
 	return s.deleteByJob(ctx, a, &q, asOf)
 }
@@ -48,7 +48,7 @@ func (s *Service) DeleteIfEmpty(ctx context.Context, term uint64, a account.ID, 
 
 // Pause pauses a queue, for the job that deletes it.
 func (s *Service) Pause(ctx context.Context, a account.ID, name string) error {
-	_, err := s.put(ctx, a, name, queue.Change{Paused: new(true)}, false, describe)
+	_, err := s.put(ctx, a, name, lane.QueueChange{Paused: new(true)}, false, describe)
 	return err
 }
 

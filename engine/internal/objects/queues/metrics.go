@@ -7,9 +7,9 @@ import (
 	"slices"
 
 	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/lane"
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/internal/phrase"
-	"github.com/harepost/harepost/internal/queue"
 )
 
 // topQueues is the number of queues that get their own metric series.
@@ -27,7 +27,7 @@ type ranked struct {
 	lag int64
 }
 
-func (w *scan) add(a account.ID, q queue.Queue) {
+func (w *scan) add(a account.ID, q lane.Queue) {
 	w.queues++
 	if q.Paused {
 		w.paused++

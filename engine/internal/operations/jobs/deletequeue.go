@@ -13,16 +13,16 @@ import (
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/objects/queues"
 	"github.com/harepost/harepost/engine/job"
+	"github.com/harepost/harepost/engine/lane"
 	"github.com/harepost/harepost/engine/state"
-	"github.com/harepost/harepost/internal/queue"
 )
 
 // DeleteQueue starts the job that cancels a queue's deliveries and deletes it, unless that runs
 // already, and waits for its end. It returns the number of canceled deliveries. After any error but
-// queue.ErrNotEmpty, a job that has started continues.
+// lane.ErrQueueNotEmpty, a job that has started continues.
 //
 // Unless asOf is zero, it refuses a queue with a pending delivery that a dry run with that time has not counted.
-func (s *Service) DeleteQueue(ctx context.Context, a account.ID, q *queue.Queue, asOf time.Time) (canceled int64, err error) {
+func (s *Service) DeleteQueue(ctx context.Context, a account.ID, q *lane.Queue, asOf time.Time) (canceled int64, err error) {
 	term, counted := s.core.Term(), delivery.Filter{Pending: true, Queue: q.Name, AsOf: asOf}
 	for from, isLast := uint64(0), asOf.IsZero(); !isLast; {
 		var ids []delivery.ID
@@ -50,7 +50,7 @@ func (s *Service) DeleteQueue(ctx context.Context, a account.ID, q *queue.Queue,
 			}
 		}
 		if !ok || j.Status == job.Canceled {
-			return true, fmt.Errorf("%w: %s, the deletion of %q, was canceled, and the queue stays paused", queue.ErrNotEmpty, id, q.Name)
+			return true, fmt.Errorf("%w: %s, the deletion of %q, was canceled, and the queue stays paused", lane.ErrQueueNotEmpty, id, q.Name)
 		}
 		return j.Status == job.Done, nil
 	})
@@ -103,7 +103,7 @@ func (s *Service) stepDeletion(ctx context.Context, term uint64, w *work) (last 
 		return false, s.opts.Queues.Pause(ctx, a, name)
 	default:
 		c.IDs, from, err = s.nextInQueue(a, &w.job.Filter, from)
-		if errors.Is(err, queue.ErrNotEmpty) { // a send has joined it just before the job began
+		if errors.Is(err, lane.ErrQueueNotEmpty) { // a send has joined it just before the job began
 			stopped := w.job
 			stopped.Status, stopped.UpdatedAt = job.Canceled, s.core.Timestamp()
 			err = s.core.Propose(ctx, term, command.AppendPutJob(nil, &stopped))
@@ -127,7 +127,7 @@ func (s *Service) stepDeletion(ctx context.Context, term uint64, w *work) (last 
 }
 
 // nextInQueue returns the pending deliveries of a filter's queue from a turn on, and the turn after them.
-// The error is queue.ErrNotEmpty if the filter's AsOf leaves one of them out.
+// The error is lane.ErrQueueNotEmpty if the filter's AsOf leaves one of them out.
 func (s *Service) nextInQueue(a account.ID, f *delivery.Filter, from uint64) (ids []delivery.ID, next uint64, err error) {
 	err = s.core.Read(func(st *state.State) (err error) {
 		ids, next, err = st.Queues().Pending(a, f.Queue, from, command.MaxControlled)
@@ -139,7 +139,7 @@ func (s *Service) nextInQueue(a account.ID, f *delivery.Filter, from uint64) (id
 	_, err = s.selectDeliveries(a, ids, func(st *state.State, found *state.Stored) error {
 		d, err := st.View(found)
 		if err == nil && !d.Status.Final() && !f.Match(&d) {
-			return fmt.Errorf("%w: %s has joined %q since it was counted", queue.ErrNotEmpty, d.ID, f.Queue)
+			return fmt.Errorf("%w: %s has joined %q since it was counted", lane.ErrQueueNotEmpty, d.ID, f.Queue)
 		}
 		return err
 	})

@@ -17,7 +17,6 @@ import (
 	"github.com/harepost/harepost/engine/internal/limits/budget"
 	"github.com/harepost/harepost/engine/job"
 	"github.com/harepost/harepost/engine/state"
-	"github.com/harepost/harepost/internal/polling"
 )
 
 // receiver returns the endpoint of a selection, or an error if nothing may be sent to it.
@@ -27,7 +26,7 @@ func (s *Service) receiver(a account.ID, sel *fanout.Selection) (*fanout.Endpoin
 	}
 	ep, err := s.opts.Catalog.EnabledEndpoint(a, sel.App, sel.Endpoint)
 	if err == nil && ep.Polling {
-		return nil, polling.ErrNoAttempts
+		return nil, fanout.ErrNoAttempts
 	}
 	return ep, err
 }

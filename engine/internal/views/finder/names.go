@@ -10,7 +10,6 @@ import (
 	"github.com/harepost/harepost/engine/internal/stored/record"
 	"github.com/harepost/harepost/engine/lane"
 	"github.com/harepost/harepost/engine/search"
-	"github.com/harepost/harepost/internal/queue"
 	"github.com/harepost/harepost/internal/weburl"
 )
 
@@ -165,7 +164,7 @@ func (r *run) findQueues(a account.ID) {
 	if r.incomplete && r.left.rows <= 0 {
 		return
 	}
-	r.check(r.state.Queues().Each(a, func(_ account.ID, q queue.Queue) {
+	r.check(r.state.Queues().Each(a, func(_ account.ID, q lane.Queue) {
 		if m := r.text.match(field{"name", q.Name}); r.spend(0) && r.hits.admits(m, search.Queue) {
 			r.hits.add(m, hit{account: a, Hit: search.Hit{Kind: search.Queue, ID: q.Name, Title: q.Name, CreatedAt: q.CreatedAt}})
 		}

@@ -10,7 +10,6 @@ import (
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/state/internal/keys"
-	"github.com/harepost/harepost/internal/inbox"
 )
 
 // Cutoffs specify which data one retention pass drops. The times are in Unix milliseconds.
@@ -134,7 +133,7 @@ func (p *planner) planIndexes() {
 	// With EventIDs the cutoff may be recent, but an inbox needs its keys for duplicate detection even
 	// after their messages are dropped.
 	if p.cutoffs.EventIDs {
-		forgotten -= inbox.DuplicateWindow.Milliseconds()
+		forgotten -= fanout.DuplicateWindow.Milliseconds()
 	}
 	for _, space := range EventIDSpaces {
 		p.dropAlways(p.in(space.Letter).prefix, appendDay(nil, space.Letter, p.account, keys.DayOf(forgotten)/periodDays))

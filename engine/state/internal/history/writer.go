@@ -10,7 +10,6 @@ import (
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/state/internal/keys"
 	"github.com/harepost/harepost/engine/state/internal/pebbledb"
-	"github.com/harepost/harepost/internal/polling"
 )
 
 // A Delivery describes the delivery of a message to an endpoint.
@@ -44,8 +43,8 @@ func (d *Delivery) appendKey(dst []byte, space byte, id delivery.ID) []byte {
 type Writer struct {
 	db *pebbledb.DB
 
-	progress map[destination]class    // changes of the current batch
-	tails    map[tailKey]polling.Tail // the same
+	progress map[destination]class   // changes of the current batch
+	tails    map[tailKey]fanout.Tail // the same
 
 	places     []place // of the current item; the first is in the list without a channel or tag
 	key, value []byte  // scratch buffers
@@ -61,7 +60,7 @@ type destination struct {
 
 // NewWriter returns a Writer for batches of db.
 func NewWriter(db *pebbledb.DB) Writer {
-	return Writer{db: db, progress: make(map[destination]class), tails: make(map[tailKey]polling.Tail)}
+	return Writer{db: db, progress: make(map[destination]class), tails: make(map[tailKey]fanout.Tail)}
 }
 
 // EndBatch ends a batch. The batch must be written before the Writer is used again.

@@ -1,10 +1,4 @@
-// Package customer defines what the engine reports about applications and their endpoints: the names of
-// the application and the endpoint that a destination belongs to, an endpoint's health, and the
-// rankings for the last day.
-//
-// The package only declares these values. Package engine/internal/monitoring/customers computes them,
-// and package api shows them.
-package customer
+package fanout
 
 import (
 	"strings"
@@ -14,36 +8,36 @@ import (
 
 // A Customer names an application and one of its endpoints.
 type Customer struct {
-	App      App
-	Endpoint Endpoint
+	App      AppName
+	Endpoint EndpointName
 	IsInbox  bool // then the endpoint is the company's own handler
 }
 
-// An App names an application.
-type App struct{ ID, UID, Name string }
+// An AppName names an application.
+type AppName struct{ ID, UID, Name string }
 
-// An Endpoint names an endpoint.
-type Endpoint struct {
+// An EndpointName names an endpoint.
+type EndpointName struct {
 	ID, UID string
 	URL     string // its user name and password are masked
 }
 
 // URLWithoutQuery returns the URL for conditions, events and metrics, because a query often has a token.
-func (e *Endpoint) URLWithoutQuery() string {
+func (e *EndpointName) URLWithoutQuery() string {
 	url, _, _ := strings.Cut(e.URL, "?")
 	return url
 }
 
-// A Report describes an endpoint to the operator, or to its account.
-type Report struct {
-	Account Account
+// An EndpointReport describes an endpoint to the operator, or to its account.
+type EndpointReport struct {
+	Account AccountName
 	Customer
 	Health     Health
 	ConsoleURL string // the endpoint's page; empty if the server does not know its own URL
 }
 
 // LogArgs returns the attributes that name the customer in a log line. r may be nil.
-func (r *Report) LogArgs() []any {
+func (r *EndpointReport) LogArgs() []any {
 	if r == nil {
 		return nil
 	}

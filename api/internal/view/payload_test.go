@@ -1,4 +1,4 @@
-package payloadview
+package view
 
 import (
 	"strings"

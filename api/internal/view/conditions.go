@@ -1,6 +1,4 @@
-// Package conditionview serves the list of conditions, which are the server's current problems and the
-// situations that need a person's action. All of the server's APIs (dialects) share it.
-package conditionview
+package view
 
 import (
 	"cmp"
@@ -21,12 +19,12 @@ import (
 
 // The bounds of the parameter limit, which counts the conditions of each kind and owner.
 const (
-	defaultLimit = 20
-	maxLimit     = 1000
+	defaultConditions = 20
+	maxConditions     = 1000
 )
 
-// A Query selects the part of the list that a response has.
-type Query struct {
+// A ConditionQuery selects the part of the list that a response has.
+type ConditionQuery struct {
 	Apps [][20]byte
 
 	kind  *condition.Kind
@@ -34,7 +32,7 @@ type Query struct {
 }
 
 // Read reads the parameters kind and limit. It reports whether name is one of them.
-func (q *Query) Read(name, value string) (known bool, err *problem.Problem) {
+func (q *ConditionQuery) Read(name, value string) (known bool, err *problem.Problem) {
 	switch name {
 	case "kind":
 		if q.kind = condition.Find(value); q.kind == nil {
@@ -45,8 +43,8 @@ func (q *Query) Read(name, value string) (known bool, err *problem.Problem) {
 			err = problem.Invalid(name, problem.Quote([]byte(value)), "a kind of condition, such as "+strings.Join(names, ", "))
 		}
 	case "limit":
-		if q.limit, _ = strconv.Atoi(value); value != "" && q.limit < 1 || q.limit > maxLimit {
-			err = problem.Invalid(name, problem.Quote([]byte(value)), "a whole number, from 1 to "+strconv.Itoa(maxLimit))
+		if q.limit, _ = strconv.Atoi(value); value != "" && q.limit < 1 || q.limit > maxConditions {
+			err = problem.Invalid(name, problem.Quote([]byte(value)), "a whole number, from 1 to "+strconv.Itoa(maxConditions))
 		}
 	default:
 		return false, nil
@@ -54,7 +52,7 @@ func (q *Query) Read(name, value string) (known bool, err *problem.Problem) {
 	return true, err
 }
 
-type listJSON struct {
+type conditionsJSON struct {
 	// The highest severity, whatever kind and limit select; ok if there is no condition, or only customers' notices
 	Verdict condition.Severity `json:"verdict" schema:"enum: [error, warning, notice, ok]"`
 	// Errors first, customers' notices last, and otherwise the newest first
@@ -77,7 +75,7 @@ type kindJSON struct {
 }
 
 // Respond writes the conditions that the caller may see.
-func (q *Query) Respond(c *web.Call) error {
+func (q *ConditionQuery) Respond(c *web.Call) error {
 	scope := condition.Scope{Operator: c.Caller.IsOperator(), Portal: c.Caller.Kind == web.PortalToken, Account: uint64(c.Account), Apps: q.Apps}
 	if q.kind == condition.EndpointsUnrestricted { // only its reporter has more to tell
 		scope.Wanted = q.kind
@@ -87,7 +85,7 @@ func (q *Query) Respond(c *web.Call) error {
 		kind  string
 		owner condition.Owner
 	}
-	v, listed := listJSON{Verdict: all.Verdict()}, make(map[group]int)
+	v, listed := conditionsJSON{Verdict: all.Verdict()}, make(map[group]int)
 	for i := range all.Conditions {
 		found := &all.Conditions[i]
 		k := found.Kind
@@ -96,8 +94,8 @@ func (q *Query) Respond(c *web.Call) error {
 		}
 		g := group{k.Name, found.Owner()}
 		listed[g]++
-		if listed[g] <= cmp.Or(q.limit, defaultLimit) && (q.kind == nil || q.kind == k) {
-			v.Data = append(v.Data, showTo(&c.Caller, found.Show(&scope, engine.AccountID(found.Subject.Account).String())))
+		if listed[g] <= cmp.Or(q.limit, defaultConditions) && (q.kind == nil || q.kind == k) {
+			v.Data = append(v.Data, showCondition(&c.Caller, found.Show(&scope, engine.AccountID(found.Subject.Account).String())))
 		}
 	}
 	return jsonenc.RespondLine(c.HTTP, fasthttp.StatusOK, v)
@@ -106,8 +104,8 @@ func (q *Query) Respond(c *web.Call) error {
 // pathInCommand matches the flag with which a command names one URL of a host.
 var pathInCommand = regexp.MustCompile(`--path '?/[^\s']*`)
 
-// showTo returns v without the secrets of URLs that the caller may not see.
-func showTo(to *web.Caller, v condition.View) condition.View {
+// showCondition returns v without the secrets of URLs that the caller may not see.
+func showCondition(to *web.Caller, v condition.View) condition.View {
 	for _, text := range []*string{&v.Cause, v.Subject.ID, &v.NextStep.Text, v.NextStep.Command} {
 		if text != nil {
 			*text = pathInCommand.ReplaceAllStringFunc(to.ShowText(*text, ""), to.ShowURL)

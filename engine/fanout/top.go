@@ -1,4 +1,4 @@
-package customer
+package fanout
 
 import "time"
 
@@ -16,12 +16,12 @@ type Top[T any] struct {
 	CountedSince time.Time // this node may have missed earlier traffic
 }
 
-// An Account names an account.
-type Account struct{ ID, Name string }
+// An AccountName names an account.
+type AccountName struct{ ID, Name string }
 
 // A BusyApp is an application with the number of its messages.
 type BusyApp struct {
-	Account  Account
-	App      App
+	Account  AccountName
+	App      AppName
 	Messages int64
 }

@@ -1,21 +1,15 @@
-// Package polling declares the types for polling endpoints. The server sends no requests to such an
-// endpoint; clients fetch its messages through the API instead.
-//
-// Each message for a polling endpoint gets an offset in that endpoint. Offsets increase in the order of
-// the log, may have gaps, and stay below 2^53. A consumer is a named reader whose position the server
-// stores.
-package polling
+package fanout
 
 import (
 	"errors"
 	"time"
 )
 
-// URL stands for the URL of a polling endpoint, because client libraries require one. It is never called.
-const URL = "https://" + Host + "/"
+// PollingURL stands for the URL of a polling endpoint, because client libraries require one. It is never called.
+const PollingURL = "https://" + PollingHost + "/"
 
-// Host is the host of URL.
-const Host = "polling.invalid"
+// PollingHost is the host of PollingURL.
+const PollingHost = "polling.invalid"
 
 // MaxConsumers bounds the consumers of one endpoint.
 const MaxConsumers = 100
@@ -89,14 +83,14 @@ func (l *Lag) IsAtRisk(now time.Time) bool {
 	return l.Waiting > 0 && now.After(l.Oldest.Add(l.DropsAt.Sub(l.Oldest)/2))
 }
 
-// A Status is a consumer with its lag.
-type Status struct {
+// A ConsumerStatus is a consumer with its lag.
+type ConsumerStatus struct {
 	Consumer
 	Lag
 }
 
-// A Query asks for the next messages of an endpoint.
-type Query struct {
+// A PollQuery asks for the next messages of an endpoint.
+type PollQuery struct {
 	Consumer string // empty: the caller keeps the position
 	Limit    int
 	MaxBytes int // of a page's payloads; 0 for no limit
@@ -113,8 +107,8 @@ type Query struct {
 	EventType, Channel string
 }
 
-// A TooLargeError reports that the next message alone exceeds Query.MaxBytes. The poll has had no
+// A PollTooLargeError reports that the next message alone exceeds PollQuery.MaxBytes. The poll has had no
 // effect on it.
-type TooLargeError struct{ Bytes int }
+type PollTooLargeError struct{ Bytes int }
 
-func (e *TooLargeError) Error() string { return "the next message is larger than a page may be" }
+func (e *PollTooLargeError) Error() string { return "the next message is larger than a page may be" }

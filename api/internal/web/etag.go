@@ -1,5 +1,4 @@
-// Package etag creates and compares the entity tags of static responses.
-package etag
+package web
 
 import (
 	"bytes"
@@ -7,15 +6,15 @@ import (
 	"encoding/hex"
 )
 
-// Of returns the quoted tag of content.
-func Of(content []byte) string {
+// ETagOf returns the quoted tag of content.
+func ETagOf(content []byte) string {
 	sum := sha256.Sum256(content)
 	return `"` + hex.EncodeToString(sum[:8]) + `"`
 }
 
-// Listed reports whether the value of If-None-Match names tag. Proxies mark tags as weak when they
+// ListsETag reports whether the value of If-None-Match names tag. Proxies mark tags as weak when they
 // compress.
-func Listed(list []byte, tag string) bool {
+func ListsETag(list []byte, tag string) bool {
 	for one := range bytes.SplitSeq(list, []byte{','}) {
 		one = bytes.TrimSpace(one)
 		if string(one) == "*" || string(bytes.TrimPrefix(one, []byte("W/"))) == tag {

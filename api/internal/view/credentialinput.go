@@ -1,4 +1,4 @@
-package credentialview
+package view
 
 import (
 	"github.com/harepost/harepost/api/internal/fields"

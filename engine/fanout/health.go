@@ -1,28 +1,28 @@
-package customer
+package fanout
 
 import "time"
 
-// A State summarizes the health of an endpoint.
-type State string
+// A HealthState summarizes the health of an endpoint.
+type HealthState string
 
 // The states. The first that applies counts.
 const (
-	Disabled State = "disabled"
-	Paused   State = "paused"  // its destination is paused, or its account suspended
-	Failing  State = "failing" // it fails whatever the message, or its order is blocked
-	Healthy  State = "healthy" // it may still fail some messages
-	Idle     State = "idle"    // it has had no request for a day
+	StateDisabled HealthState = "disabled"
+	StatePaused   HealthState = "paused"  // its destination is paused, or its account suspended
+	StateFailing  HealthState = "failing" // it fails whatever the message, or its order is blocked
+	StateHealthy  HealthState = "healthy" // it may still fail some messages
+	StateIdle     HealthState = "idle"    // it has had no request for a day
 )
 
 // Health describes how an endpoint has responded lately, and its backlog.
 type Health struct {
-	State        State
-	FailingSince time.Time // the first failure after the last success; zero unless it is Failing
+	State        HealthState
+	FailingSince time.Time // the first failure after the last success; zero unless it is failing
 	LastSuccess  time.Time // zero if there was none in the last 28 days
 
 	// Cause is the last request if it has failed, and is always set with Blocked. It is nil even for a
-	// Failing endpoint once retention has dropped that request.
-	Cause *Cause
+	// failing endpoint once retention has dropped that request.
+	Cause *FailedRequest
 
 	// Blocked means that the message of Cause has failed for good, and later ones wait for it. That
 	// is a failure since BlockedSince, whatever has succeeded meanwhile, and also during a pause.
@@ -36,8 +36,8 @@ type Health struct {
 	NextAttempt time.Time // zero if none is planned
 	WaitingFor  string    // why that attempt has not started, as for a delivery
 
-	LastDay  [24]Hour // oldest first; the last is the current hour
-	Filtered int      // messages of the last day that its filter has dropped, if it has passed none; bounded
+	LastDay  [24]HourOfAttempts // oldest first; the last is the current hour
+	Filtered int                // messages of the last day that its filter has dropped, if it has passed none; bounded
 }
 
 // FailedAttempts returns the failures of the last day.
@@ -48,8 +48,8 @@ func (h *Health) FailedAttempts() (n int64) {
 	return n
 }
 
-// A Cause describes a failed request. It has nothing of the response but the status.
-type Cause struct {
+// A FailedRequest describes a failed request. It has nothing of the response but the status.
+type FailedRequest struct {
 	Code             string // such as "tls_failure"
 	Text             string // the server's explanation
 	HTTPStatus       int    // 0: no response
@@ -57,8 +57,8 @@ type Cause struct {
 	Attempt, Message string // ids
 }
 
-// An Hour counts the attempts of one hour.
-type Hour struct {
+// An HourOfAttempts counts the attempts of one hour.
+type HourOfAttempts struct {
 	Start         time.Time
 	Success, Fail int64
 }

@@ -1,5 +1,4 @@
-// Package inbox declares the settings that make an application receive a provider's webhooks.
-package inbox
+package fanout
 
 import (
 	"cmp"
@@ -25,9 +24,9 @@ type Inbox struct {
 	// SourceType is the type of a source of Svix Ingest that was given no secret, and so has no check.
 	SourceType string
 
-	Secrets     Secrets // the provider's; empty until it has revealed one
-	VerifyToken string  // of a handshake
-	URLSecrets  Secrets // the ends of its URLs
+	Secrets     InboxSecrets // the provider's; empty until it has revealed one
+	VerifyToken string       // of a handshake
+	URLSecrets  InboxSecrets // the ends of its URLs
 }
 
 // Row returns the provider. One that this release does not know refuses every request.
@@ -54,31 +53,33 @@ func (in *Inbox) DefaultBodyBytes() int {
 }
 
 // RealSecrets returns the provider's secrets without the placeholders. Only these verify and sign.
-func (in *Inbox) RealSecrets() Secrets {
+func (in *Inbox) RealSecrets() InboxSecrets {
 	p := in.Row()
-	return slices.DeleteFunc(slices.Clone(in.Secrets), func(s Secret) bool { return p.IsPlaceholder(s.Text) })
+	return slices.DeleteFunc(slices.Clone(in.Secrets), func(s InboxSecret) bool { return p.IsPlaceholder(s.Text) })
 }
 
-// A Secret is valid until a rotation has replaced it, and its grace period has ended.
-type Secret struct {
+// An InboxSecret is valid until a rotation has replaced it, and its grace period has ended.
+type InboxSecret struct {
 	Text      string
 	ExpiresAt time.Time // zero for the newest
 }
 
 // IsLive reports whether the secret is valid at a time.
-func (s *Secret) IsLive(now time.Time) bool { return s.ExpiresAt.IsZero() || now.Before(s.ExpiresAt) }
+func (s *InboxSecret) IsLive(now time.Time) bool {
+	return s.ExpiresAt.IsZero() || now.Before(s.ExpiresAt)
+}
 
-// Secrets is a list of secrets, the newest first.
-type Secrets []Secret
+// InboxSecrets is a list of secrets, the newest first.
+type InboxSecrets []InboxSecret
 
 // The limits for the replaced secrets of a list that are live.
 const (
-	MaxOldSecrets = 3  // a stranger's request is verified with each
-	MaxOldURLs    = 10 // as in Svix
+	MaxOldInboxSecrets = 3  // a stranger's request is verified with each
+	MaxOldInboxURLs    = 10 // as in Svix
 )
 
 // Live returns the texts of the secrets that are valid at a time.
-func (list Secrets) Live(now time.Time) []string {
+func (list InboxSecrets) Live(now time.Time) []string {
 	texts := make([]string, 0, len(list))
 	for i := range list {
 		if list[i].IsLive(now) {
@@ -89,7 +90,7 @@ func (list Secrets) Live(now time.Time) []string {
 }
 
 // Find returns the secret with a text, even if it has expired, or nil.
-func (list Secrets) Find(text []byte) *Secret {
+func (list InboxSecrets) Find(text []byte) *InboxSecret {
 	for i := range list {
 		if subtle.ConstantTimeCompare(text, []byte(list[i].Text)) == 1 {
 			return &list[i]
@@ -103,8 +104,8 @@ var revoked = time.Unix(1, 0).UTC()
 
 // Rotated returns a list that begins with text, and whose other secrets expire within grace. ok is
 // false if more than maxOld of them would be live.
-func (list Secrets) Rotated(text string, now time.Time, grace time.Duration, maxOld int) (rotated Secrets, ok bool) {
-	rotated = Secrets{{Text: text}}
+func (list InboxSecrets) Rotated(text string, now time.Time, grace time.Duration, maxOld int) (rotated InboxSecrets, ok bool) {
+	rotated = InboxSecrets{{Text: text}}
 	for _, old := range list {
 		if !old.IsLive(now) || old.Text == text {
 			continue
@@ -120,7 +121,7 @@ func (list Secrets) Rotated(text string, now time.Time, grace time.Duration, max
 }
 
 // OldUntil returns when the last replaced secret expires, or zero if none is live.
-func (list Secrets) OldUntil(now time.Time) (until time.Time) {
+func (list InboxSecrets) OldUntil(now time.Time) (until time.Time) {
 	for _, s := range list {
 		if s.ExpiresAt.After(now) && s.ExpiresAt.After(until) {
 			until = s.ExpiresAt

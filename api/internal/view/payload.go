@@ -1,11 +1,4 @@
-// Package payloadview defines how API responses show stored headers and bodies. All of the server's
-// APIs (dialects) share it.
-//
-// A send can ask for redaction with a list such as "body,header[X-Token]". Such a value is shown as
-// "REDACTED:" and its SHA-256 in hexadecimal. The receiver still gets the stored value.
-//
-// A caller whose API key has no payload access must get neither headers nor a body.
-package payloadview
+package view
 
 import (
 	"crypto/sha256"

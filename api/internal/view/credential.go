@@ -1,10 +1,4 @@
-// Package credentialview reads credentials from requests, and defines the structs (views) with which
-// responses show them. No view contains a secret. All of the server's APIs (dialects) share the
-// package.
-//
-// A dialect that uses other JSON field names converts a view to its own struct, which differs only in
-// its tags.
-package credentialview
+package view
 
 import (
 	"cmp"

@@ -1,5 +1,4 @@
-// Package statsview shows the statistics of a period, in the same form for /v1 and /api/v1.
-package statsview
+package view
 
 import (
 	"time"
@@ -27,21 +26,21 @@ type Traffic struct {
 	Buckets []bucketJSON `json:"buckets" schema:"maxItems: 60"`
 }
 
-// OfAccount shows a period of an account or of the server, with its pending deliveries.
-func OfAccount(p *engine.StatsPeriod) Traffic {
-	v := show(p)
+// TrafficOfAccount shows a period of an account or of the server, with its pending deliveries.
+func TrafficOfAccount(p *engine.StatsPeriod) Traffic {
+	v := showTraffic(p)
 	for i := range v.Buckets {
 		v.Buckets[i].Pending = &p.Buckets[i].Pending
 	}
 	return v
 }
 
-// OfReceiver shows a period of a destination, an endpoint or an application.
-func OfReceiver(e *engine.Engine, r engine.StatsReceiver, length time.Duration) *Traffic {
-	return new(show(new(e.Stats().ReceiverPeriod(r, length))))
+// TrafficOfReceiver shows a period of a destination, an endpoint or an application.
+func TrafficOfReceiver(e *engine.Engine, r engine.StatsReceiver, length time.Duration) *Traffic {
+	return new(showTraffic(new(e.Stats().ReceiverPeriod(r, length))))
 }
 
-func show(p *engine.StatsPeriod) Traffic {
+func showTraffic(p *engine.StatsPeriod) Traffic {
 	v := Traffic{CountedSince: p.CountedSince, Totals: showCounts(&p.Totals), BucketSeconds: int(p.BucketLength / time.Second)}
 	for _, b := range p.Buckets {
 		v.Buckets = append(v.Buckets, bucketJSON{Start: b.Start, countsJSON: showCounts(&b.Counts)})

@@ -1,4 +1,4 @@
-package inbox
+package fanout
 
 import (
 	"testing"
@@ -11,10 +11,10 @@ import (
 var now = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 
 // rotated returns the secret a after rotations with one grace period.
-func rotated(t *testing.T, grace time.Duration, texts ...string) Secrets {
-	list, ok := Secrets{{Text: "a"}}, false
+func rotated(t *testing.T, grace time.Duration, texts ...string) InboxSecrets {
+	list, ok := InboxSecrets{{Text: "a"}}, false
 	for _, text := range texts {
-		list, ok = list.Rotated(text, now, grace, MaxOldSecrets)
+		list, ok = list.Rotated(text, now, grace, MaxOldInboxSecrets)
 		must.Equal(t, "the rotation to "+text+" is allowed", ok, true)
 	}
 	return list
@@ -22,7 +22,7 @@ func rotated(t *testing.T, grace time.Duration, texts ...string) Secrets {
 
 func TestReplacedSecretLastsItsGracePeriod(t *testing.T) {
 	old, end := rotated(t, time.Hour, "b"), now.Add(time.Hour)
-	list, _ := old.Rotated("c", now, 2*time.Hour, MaxOldSecrets) // which does not prolong a
+	list, _ := old.Rotated("c", now, 2*time.Hour, MaxOldInboxSecrets) // which does not prolong a
 	must.Equal(t, "before the first end", list.Live(end.Add(-1)), []string{"c", "b", "a"})
 	must.Equal(t, "at it", list.Live(end), []string{"c", "b"})
 	must.Equal(t, "the last end", list.OldUntil(now), end.Add(time.Hour))
@@ -33,9 +33,9 @@ func TestReplacedSecretLastsItsGracePeriod(t *testing.T) {
 
 func TestRotationsAreLimitedAndRevocationIsFinal(t *testing.T) {
 	full := rotated(t, time.Hour, "b", "c", "d")
-	_, ok := full.Rotated("e", now, time.Hour, MaxOldSecrets)
+	_, ok := full.Rotated("e", now, time.Hour, MaxOldInboxSecrets)
 	must.Equal(t, "a fourth old secret is allowed", ok, false)
-	list, ok := full.Rotated("e", now, 0, MaxOldSecrets)
+	list, ok := full.Rotated("e", now, 0, MaxOldInboxSecrets)
 	must.Equal(t, "a revocation is allowed", ok, true)
 	must.Equal(t, "secrets after the clock was set back", list.Live(now.AddDate(-1, 0, 0)), []string{"e"})
 	must.Equal(t, "a revoked secret is recognized", list.Find([]byte("d")) != nil, true)
@@ -52,7 +52,7 @@ func TestUnknownProviderRefusesRequests(t *testing.T) {
 // An earlier release may have stored each of these.
 func TestStoredPlaceholdersAreNoSecrets(t *testing.T) {
 	for text, isReal := range map[string]bool{"later": false, "Later": false, "undefined": false, "${SECRET}": false, "********": false, "a": true, "later on": true} {
-		in := Inbox{Provider: "github", Secrets: Secrets{{Text: "new"}, {Text: text, ExpiresAt: now.Add(time.Hour)}}}
+		in := Inbox{Provider: "github", Secrets: InboxSecrets{{Text: "new"}, {Text: text, ExpiresAt: now.Add(time.Hour)}}}
 		want := []string{"new"}
 		if isReal {
 			want = append(want, text)

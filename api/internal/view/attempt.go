@@ -1,10 +1,4 @@
-// Package attemptview defines how API responses show a delivery attempt. All of the server's APIs
-// (dialects) share it.
-//
-// A dialect that uses other JSON field names converts an [Attempt] to its own struct, which differs
-// only in its tags. After a field is added to Attempt, that conversion does not compile until the
-// dialect has added the field too.
-package attemptview
+package view
 
 import (
 	"fmt"
@@ -87,9 +81,9 @@ var lineOfException = regexp.MustCompile(` \(line \d{1,5}\)$`)
 
 const hiddenResponse = "the response is hidden, because it may repeat the script's variables: read it with a key or token that may read the script"
 
-// Show returns an attempt to deliver to target. A caller that may not read scripts gets nothing that
+// ShowAttempt returns an attempt to deliver to target. A caller that may not read scripts gets nothing that
 // can have their variables: a script can encode those, so no search would find them.
-func Show(to *web.Caller, readsScripts bool, a *engine.Attempt, target string) Attempt {
+func ShowAttempt(to *web.Caller, readsScripts bool, a *engine.Attempt, target string) Attempt {
 	if to.HidesURLs() {
 		a = WithoutSecrets(a, target)
 	}
