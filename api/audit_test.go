@@ -103,6 +103,7 @@ func (w *auditWalk) ask(request, body string, status int, want string) (object m
 // hidden is a part of every value that the trail must not have.
 const hidden = "hush"
 
+// Every changing route leaves an audit entry without a secret, or is listed as exempt.
 func TestEveryChangingRouteIsAuditedOrExempt(t *testing.T) {
 	t.Parallel()
 	cluster := leading()

@@ -32,6 +32,7 @@ func TestChangedDeliveryGoesOutWithItsChanges(t *testing.T) {
 	must.Equal(t, metric, strings.Contains(page.String(), metric), true)
 }
 
+// A change takes no stored credential to another host.
 func TestChangeRevealsNoCredentialOrPayload(t *testing.T) {
 	t.Parallel()
 	s := startServer(t, Options{Dev: true}, nil)

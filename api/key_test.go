@@ -133,6 +133,7 @@ func TestSupportKeyStopsOnlyReplays(t *testing.T) {
 	}
 }
 
+// Only the scope full reads credentials, and a key without payload access reads no payload.
 func TestRestrictedCallerSeesNoCredentialsAndBarredNoPayloads(t *testing.T) {
 	t.Parallel()
 	s := startServer(t, Options{Dev: true}, nil)

@@ -24,6 +24,7 @@ func wantWithheld(t *testing.T, what string, got received, status int) {
 	}
 }
 
+// No callback brings a receiver's headers or body to a key without payload access.
 func TestCallbacksOfABarredKeyHaveOnlyTheStatus(t *testing.T) {
 	t.Parallel()
 	s, key := startDev(t)
@@ -97,6 +98,7 @@ func TestCallbackOfABarredKeyDoesNotQuoteTheTokenServer(t *testing.T) {
 	}
 }
 
+// Everything that a key has created names that key, so that it can be listed and canceled after a revocation.
 func TestEveryKindOfWorkNamesItsKey(t *testing.T) {
 	t.Parallel()
 	s, key := startDev(t)

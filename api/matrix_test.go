@@ -19,8 +19,8 @@ var shortMatrix = []string{
 	"portal, read-only", "sibling's portal token", "poll token",
 }
 
-// Every credential tries every request, each on a server of its own. The expectations are in
-// matrixFile.
+// Each credential does and sees only what its row says, and a refused request writes nothing. Every credential tries
+// every request, each on a server of its own. The expectations are in matrixFile.
 func TestPermissionMatrix(t *testing.T) {
 	t.Parallel()
 	rows, requests := readMatrix(t)

@@ -175,6 +175,7 @@ func TestQStashBulkOperationsSelectNothingWithEmptyArray(t *testing.T) {
 	s.do("DELETE", "/v2/dlq", key, "{}").wantParts(200, `{"deleted":1}`)
 }
 
+// /v2 reads, cancels and purges only its own messages.
 func TestQStashReachesOnlyItsOwnMessages(t *testing.T) {
 	t.Parallel()
 	s, key := startSealed(t)

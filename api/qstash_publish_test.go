@@ -68,6 +68,7 @@ func TestPublishKeepsTheDestinationAsWrittenOnEveryNode(t *testing.T) {
 	}
 }
 
+// A token in a /v2 URL reaches no destination, error or log.
 func TestQStashTokenIsAnAPIKeyAndIsNeverShown(t *testing.T) {
 	t.Parallel()
 	s, key := startDev(t)
@@ -288,6 +289,7 @@ func TestUnknownHeaderIsRefusedUnlessItAsksForNothing(t *testing.T) {
 	}
 }
 
+// With Upstash-Hide-Headers, the destination gets neither a signature nor the caller's address.
 func TestHideHeadersSparesTheDestinationButNotTheCallback(t *testing.T) {
 	t.Parallel()
 	s, key := startSealed(t)

@@ -27,6 +27,7 @@ func (s *testServer) publishBatch(key string, items ...string) *response {
 	return s.do("POST", "/v2/batch", key, "["+strings.Join(items, ",")+"]")
 }
 
+// No message of /v2 is refused unseen: its request fails, or the log and a condition report the refusal.
 func TestOneBadMessageRefusesTheWholeBatch(t *testing.T) {
 	t.Parallel()
 	s := startServer(t, Options{Dev: true, RequestBytes: 20_000}, nil)

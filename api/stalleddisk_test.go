@@ -89,6 +89,8 @@ func (s *hangingServer) wantStalled() {
 	s.wantGet("/metrics", 200, `harepost_conditions{kind="storage_stalled",severity="error"} 1`)
 }
 
+// A node whose log has waited 30 s for the disk is not ready. Its health checks, conditions and metrics still
+// respond.
 func TestServerWhoseDiskHangsIsNotReady(t *testing.T) {
 	for name, matches := range map[string]func(errorfs.Op) bool{
 		"syncs":  isSync,

@@ -87,6 +87,7 @@ func TestOrganizationMayHaveAnyNameWithThePrefix(t *testing.T) {
 	s.do("GET", "/api/v1/app", tokenOf("org_"+strings.Repeat("a", 125)), "").wantCode(400, "bad_token", "128 characters")
 }
 
+// A request with an invalid token writes nothing to the log.
 func TestSvixRefusedRequestsWriteNothing(t *testing.T) {
 	t.Parallel()
 	appToken := signClaims(t, jwt.MapClaims{"sub": foreignAppID, "org": defaultOrgID})

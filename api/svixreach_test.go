@@ -52,6 +52,7 @@ func (s *shopFixture) approveERP() {
 	s.do("PATCH", erpPath, s.key, s.endpointBody(`"trustUrl":true`)).wantParts(200, `"restricted":false`)
 }
 
+// --egress-allow does not apply to an endpoint that a customer can steer.
 func TestCustomerChangeRestrictsEndpoint(t *testing.T) {
 	t.Parallel()
 	s := startShop(t)
@@ -93,6 +94,7 @@ func TestCustomerChangeRestrictsEndpoint(t *testing.T) {
 	}
 }
 
+// Writing back an endpoint never lifts its restriction.
 func TestOnlyExplicitRequestLiftsRestriction(t *testing.T) {
 	t.Parallel()
 	s := startShop(t)
@@ -233,6 +235,7 @@ func TestHeaderValuesAreHiddenFromCustomers(t *testing.T) {
 	s.do("GET", path, readOnly, "").wantParts(200, `{"headers":{},"sensitive":[`+credentials+`,"X-Team"]}`)
 }
 
+// A customer cannot send a hidden header elsewhere.
 func TestHiddenHeadersAreNeitherMovedNorDroppedByAccident(t *testing.T) {
 	t.Parallel()
 	s, path := startShop(t), erpPath+"/headers"

@@ -69,6 +69,7 @@ func TestAdviceOfEveryKindSparesOtherWork(t *testing.T) {
 	})
 }
 
+// The advice of a warning changes nothing but the warning's subject.
 func TestAdviceOfEveryFailureSelectsOnlyItsSubject(t *testing.T) {
 	harnesstest.Long(t)
 	repaired := lateScene{"an outage ends", allWays[2:], together(downFor(250), repeated(5, burst(1, works))), "-"}

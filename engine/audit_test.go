@@ -36,7 +36,8 @@ func wantActions(t testing.TB, e *Engine, want ...audit.Action) {
 	}
 }
 
-// A crash or a new leader can cut the log after any command.
+// A change and its audit entry are stored together or not at all. A crash or a new leader can cut the log after any
+// command.
 func TestEveryPrefixOfLogHasChangeAndEntryOrNeither(t *testing.T) {
 	t.Parallel()
 	e, ctx := openEngine(t, wholeLog(t)), asAdmin(t, "")
@@ -97,6 +98,7 @@ func TestTrailIsBackedUpAndErasedWithItsAccount(t *testing.T) {
 	wantActions(t, s.e, audit.AccountDeleted)
 }
 
+// The audit trail refuses no change, even on a full disk.
 func TestFullDiskRecordsRevocationAndDeletion(t *testing.T) {
 	t.Parallel()
 	fs := &disk{FS: vfs.NewMem(), total: 1 << 30}

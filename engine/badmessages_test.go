@@ -175,6 +175,7 @@ func TestDeliveriesWithoutRequestTakeNoPace(t *testing.T) {
 	}
 }
 
+// Only a 2xx counts as a destination's success. A rejection does not throttle the destination.
 func TestUnauthorizedDestinationIsFailingButNotThrottled(t *testing.T) {
 	t.Parallel()
 	withSendsAndMessages(t, "401", func(t *testing.T, s *pickyShop) {

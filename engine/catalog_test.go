@@ -98,6 +98,7 @@ func dumpCatalog(t *testing.T, e *Engine, a AccountID) string {
 	return text.String()
 }
 
+// One uid names one application, also in a race.
 func TestCatalogRacesCreateOneObject(t *testing.T) {
 	t.Parallel()
 	e := openEngine(t, testOptions(t, vfs.NewMem()))
@@ -146,6 +147,7 @@ func TestCatalogRacesCreateOneObject(t *testing.T) {
 	}
 }
 
+// One uid names one application, also across a power cut.
 func TestCatalogSurvivesPowerCuts(t *testing.T) {
 	t.Parallel()
 	randtest.Each(t, 2, func(t *testing.T, seed uint64) {
@@ -211,6 +213,7 @@ func TestCatalogIsTheSameOnEveryNode(t *testing.T) {
 	})
 }
 
+// With a key file, no credential of an endpoint is written in clear text.
 func TestCatalogSealsCredentials(t *testing.T) {
 	t.Parallel()
 	ctx, first, second := t.Context(), newKeyLine(t, "k1"), newKeyLine(t, "k2")

@@ -126,6 +126,8 @@ func (s *changeScene) wantEnd(id DeliveryID, status Status, attempts string) {
 	verifyState(s.t, s.e)
 }
 
+// A changed delivery is in exactly one lane, at its new time. An attempt that the change overtakes keeps its URL, and
+// its failure does not end a delivery that has a new target.
 func TestChangeDuringAnAttempt(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {

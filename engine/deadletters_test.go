@@ -80,6 +80,7 @@ func (s keptShop) failMessage(ep fanout.ID) DeliveryID {
 	return s.awaitStatus(s.create("{}"), ep, StatusDeadLetter).ID
 }
 
+// By default, a send's dead letter is never dropped.
 func TestDeadLettersOfSendsAreKeptAndReplayableAfterYears(t *testing.T) {
 	eachKeeping(t, func(o *Options) { o.RetainPayload = time.Hour }, func(t *testing.T, s keptShop) {
 		body := noise(1, 4000)

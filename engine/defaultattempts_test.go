@@ -209,6 +209,7 @@ func (c *company) schedule(cron, body string) {
 	c.check(err)
 }
 
+// By default, a schedule's run outlasts a deploy of its receiver.
 func TestRunOutlastsAnOutageUntilTheNextRunIsDue(t *testing.T) {
 	harnesstest.Long(t)
 	for name, tc := range map[string]struct {

@@ -91,7 +91,7 @@ func deletionTarget(t testing.TB, release chan struct{}, hanging chan struct{}) 
 	})
 }
 
-// Deleting an account takes effect immediately and does not affect another account.
+// Deleting an account takes effect immediately and does not affect another account. The account's data is removed.
 func TestDeleteAccountRemovesOnlyItsData(t *testing.T) {
 	t.Parallel()
 	release, hanging := make(chan struct{}), make(chan struct{}, 4)

@@ -144,6 +144,7 @@ func (c *company) race(fn func()) {
 	senders.Wait()
 }
 
+// A job with the time of a dry run affects only what that dry run has counted, and is started once.
 func TestBulkActionAffectsOnlyWhatWasCountedAndAccountsForAllOfIt(t *testing.T) {
 	t.Parallel()
 	randtest.Each(t, 120, func(t *testing.T, seed uint64) {

@@ -159,9 +159,9 @@ func fewestAllocations(f func()) float64 {
 	return min(testing.AllocsPerRun(1, f), testing.AllocsPerRun(1, f), testing.AllocsPerRun(1, f))
 }
 
-// This counts a delivery's allocations in all packages, from Send to the attempt's record. Syncs
-// are instant here, so almost every command has its own frame. That adds three or four allocations,
-// which commands share on a real disk.
+// The allocations for a delivery stay within a fixed budget. This counts a delivery's allocations in all packages,
+// from Send to the attempt's record. Syncs are instant here, so almost every command has its own frame. That adds
+// three or four allocations, which commands share on a real disk.
 func TestDeliveryAllocations(t *testing.T) {
 	harnesstest.Long(t)
 	if raceEnabled {

@@ -269,6 +269,7 @@ func TestPostponedHandshakeUsesNoSlotAndNoAttempt(t *testing.T) {
 	})
 }
 
+// The payloads in flight are bounded, and a receiver that does not read leaves space to others.
 func TestStalledPayloadsAreBoundedAndDelayNoOthers(t *testing.T) {
 	t.Parallel()
 	const limit, sends = 32 * largeBytes, 40

@@ -26,7 +26,8 @@ func awaitUsedUp(t *testing.T, e *Engine, a AccountID, ref DestinationRef, pendi
 	return d
 }
 
-// The power fails while the quota's requests are running, so that no attempt has a record.
+// A period has no more attempts than its quota, also through a crash. The power fails while the quota's requests are
+// running, so that no attempt has a record.
 func TestQuotaIsNotGrantedAgainAfterAPowerCut(t *testing.T) {
 	t.Parallel()
 	j, fs := newJobServer(t), vfs.NewCrashableMem()

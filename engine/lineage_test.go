@@ -55,6 +55,7 @@ func (p *planner) lineageActions() (actions []audit.Action) {
 	return actions
 }
 
+// A server that was restored with --copy sends nothing.
 func TestCopySendsNothingUntilItIsActivated(t *testing.T) {
 	t.Parallel()
 	var egress countingEgress

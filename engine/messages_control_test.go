@@ -47,6 +47,7 @@ func (m *postbox) count(eventType, reason string) (n int) {
 	return n
 }
 
+// A message that its receiver aborts is listed as failed, and can be recovered.
 func TestReceiverAbortsAMessageVisibly(t *testing.T) {
 	t.Parallel()
 	c, operator := newController(t, 500, "Abort-Message"), newPostbox(t, 200)
@@ -81,6 +82,7 @@ func TestReceiverAbortsAMessageVisibly(t *testing.T) {
 	s.verify()
 }
 
+// An endpoint that its receiver disables shows the reason.
 func TestReceiverDisablesItsEndpointVisibly(t *testing.T) {
 	t.Parallel()
 	c, operator := newController(t, 200, "disable"), newPostbox(t, 200)

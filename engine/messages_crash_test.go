@@ -144,6 +144,7 @@ func TestOneKeyOrEventIDOneMessageOverAPowerCut(t *testing.T) {
 	}
 }
 
+// An acknowledged recovery keeps all its deliveries through a power cut.
 func TestMessageRecoverySurvivesAPowerCut(t *testing.T) {
 	t.Parallel()
 	const failed = 600 // needs several commands

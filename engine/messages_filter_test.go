@@ -66,6 +66,7 @@ func (s *shop) wantLists(box *postbox, lasts ...int) {
 	must.Equal(s.t, "the last values of the received lists", got, lasts)
 }
 
+// A message reaches no endpoint whose filter it does not match, unless it is resent. No bound on work drops it.
 func TestLargeOrderReachesOnlyTheEndpointsWhoseFiltersItMatches(t *testing.T) {
 	t.Parallel()
 	const endpoints = 200

@@ -153,7 +153,8 @@ func TestOperationalWebhooksReportFailingAndRecovered(t *testing.T) {
 	}
 }
 
-// All receivers fail, and the management organization listens to itself too.
+// A failing operational webhook causes no further one. All receivers fail, and the management organization listens to
+// itself too.
 func TestOperationalWebhooksDoNotLoop(t *testing.T) {
 	t.Parallel()
 	own, management := newPostbox(t, 400), newPostbox(t, 400)

@@ -14,6 +14,7 @@ import (
 	"github.com/harepost/harepost/test/must"
 )
 
+// A panic of code that only observes is a logged error and a condition.
 func TestPanicOfAnObserverIsAConditionAndHasAnEvent(t *testing.T) {
 	t.Parallel()
 	box := &mailbox{target: receiver(t, func(http.ResponseWriter, *http.Request) {})}

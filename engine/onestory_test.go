@@ -177,6 +177,7 @@ func (s *story) disagreement() string {
 	return ""
 }
 
+// A message's delivery, its lists and the statistics agree. A canceled message does not count as failed.
 func TestAllViewsOfAMessageAgreeAfterAnyHistory(t *testing.T) {
 	t.Parallel()
 	randtest.Each(t, 60, func(t *testing.T, seed uint64) {

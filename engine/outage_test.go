@@ -102,6 +102,7 @@ func simulateOutage(t *testing.T, test func(*testing.T, *outageShop)) {
 	})
 }
 
+// An outage of the server's proxy, resolver or sockets uses no attempt, and blames no receiver.
 func TestOutageUsesNoAttemptAndBlamesNoReceiver(t *testing.T) {
 	for _, cause := range []transport.Outage{transport.OutageProxy, transport.OutageResolver, transport.OutageSockets} {
 		t.Run(string(cause), func(t *testing.T) {

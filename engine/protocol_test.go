@@ -11,6 +11,8 @@ import (
 	"github.com/harepost/harepost/test/must"
 )
 
+// A leader's first command puts at least the last release's protocol version into effect. In a new store, it chooses
+// the newest version that every node reads.
 func TestNewStoreStartsAtTheNewestProtocolThatEveryNodeReads(t *testing.T) {
 	t.Parallel()
 	for _, version := range []int{protocol.Base, protocol.Newest} {
@@ -42,6 +44,7 @@ func checkFirstProtocol(t *testing.T, version int) {
 	}
 }
 
+// A later protocol version is refused until every node reads it.
 func TestVersionThatANodeCannotReadIsRefusedWithItsName(t *testing.T) {
 	t.Parallel()
 	m := newSharedLog(1).member()

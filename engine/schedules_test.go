@@ -218,6 +218,7 @@ func TestScheduleRunsAtItsTimeAndNotBefore(t *testing.T) {
 	})
 }
 
+// A planned time without a run is counted.
 func TestAfterDowntimeTheLatestRunIsMadeAndTheOthersAreCounted(t *testing.T) {
 	t.Parallel()
 	withPlanner(t, "2027-01-01 09:00Z", nil, func(t *testing.T, p *planner) {
@@ -324,6 +325,7 @@ func TestRunIsSkippedWhileAnyIsPendingBesideManualOnes(t *testing.T) {
 	})
 }
 
+// A planned time creates exactly one delivery.
 func TestRunHappensOnceThroughAPowerCutAtAnyWrite(t *testing.T) {
 	t.Parallel()
 	var (

@@ -72,6 +72,7 @@ func stepClocks(o *Options) func(*Engine, time.Duration) {
 	}
 }
 
+// A slow job delays no stop of the server.
 func TestSlowJobIsAbandonedAndRepeatedWithoutUsingAnAttempt(t *testing.T) {
 	t.Parallel()
 	for _, event := range []string{"restart", "change of leader"} {

@@ -218,6 +218,7 @@ func TestInMemoryDeliveriesFollowTheMemoryUpToTheLogsCaps(t *testing.T) {
 	check(statedBudget{bytes: 64 << 30}, 256<<20, 16<<20, stateDefault)
 }
 
+// Enough disk space stays free to finish, cancel or purge the backlog.
 func TestReserveGrowsWithTheBacklog(t *testing.T) {
 	t.Parallel()
 	d := &disk{FS: vfs.NewMem(), total: 64 << 20}

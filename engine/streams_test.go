@@ -125,6 +125,7 @@ func TestStreamThatOutlastsItsTimeoutFailsWithAdvice(t *testing.T) {
 	mustBeCutOff(t, await(t, e, a, r.ID).Attempts[0], `^timeout: .* within the timeout of 3 s; raise the send's delivery\.timeout_ms`)
 }
 
+// A stop or a transfer of leadership repeats a streaming job like any running attempt.
 func TestStreamingJobIsRepeatedWithoutUsingAnAttempt(t *testing.T) {
 	t.Parallel()
 	const wait = 200 * time.Millisecond
@@ -216,6 +217,7 @@ func TestEndlessStreamsDoNotDelayAnotherReceiver(t *testing.T) {
 	must.Equal(t, "pending streams", e.state().Pending(), 4*slots)
 }
 
+// A running stream reserves memory only for about what it has printed.
 func TestHundredStreamingJobsHaveTheirWholeResponsesInCallbacks(t *testing.T) {
 	t.Parallel()
 	const jobs, reservedBytes = 100, 32 << 10

@@ -65,6 +65,8 @@ func (p *planner) tracedSend(traceparent string) *Send {
 	return s
 }
 
+// Every attempt of a sampled delivery joins or links to its trace, also after a restart. No span has a path, header
+// or body.
 func TestTraceCoversAcceptanceAndAttempts(t *testing.T) {
 	t.Parallel()
 	send := func(p *planner, s *Send) DeliveryID {

@@ -140,6 +140,7 @@ func TestHangingJobsThatFillTheirRouteAreReported(t *testing.T) {
 	})
 }
 
+// An attempt of /v2 neither feeds nor obeys a breaker, a pace or a Retry-After.
 func TestFailingJobsDoNotDelayTheOthersOfTheirRoute(t *testing.T) {
 	for _, failure := range []string{"429", "503", "500", "504", "timeout", "reset"} {
 		t.Run(failure, func(t *testing.T) {
@@ -161,6 +162,7 @@ func TestFailingJobsDoNotDelayTheOthersOfTheirRoute(t *testing.T) {
 	}
 }
 
+// A route of /v2 that fails is still reported, although it has no breaker.
 func TestJobsToAClosedPortFailOnTimeAndAreReported(t *testing.T) {
 	withJobRoute(t, nil, func(t *testing.T, r *jobRoute) {
 		sent := time.Now()
@@ -267,6 +269,7 @@ func (r *jobRoute) putSchedule(s *Send) {
 	must.NoError(r.t, err)
 }
 
+// Pauses and configured limits hold for /v2 too, together with the sends to the same destination.
 func TestJobsObeyPausesAndLimits(t *testing.T) {
 	withJobRoute(t, nil, func(t *testing.T, r *jobRoute) {
 		configure := func(path string, c DestinationChange) {

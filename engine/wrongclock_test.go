@@ -148,6 +148,7 @@ func eachWayToLeap(t *testing.T, change func(*Options), test func(t *testing.T, 
 	}
 }
 
+// A clock that is wrong for less than an hour drops and expires nothing, also across a restart.
 func TestClockAheadDropsNothing(t *testing.T) {
 	t.Parallel()
 	good, bad := newPostbox(t, 200), newPostbox(t, 500)
@@ -196,6 +197,7 @@ func TestClockAheadDropsNothingWithoutSavedTime(t *testing.T) {
 	})
 }
 
+// Retention resumes when the clock has run steadily for an hour.
 func TestRetentionResumesAnHourAfterRealDowntime(t *testing.T) {
 	t.Parallel()
 	good, bad := newPostbox(t, 200), newPostbox(t, 500)
@@ -349,6 +351,7 @@ func TestWrongClockSendsNothingThatHasExpired(t *testing.T) {
 	}
 }
 
+// After the clock is corrected, no retry is later than its policy allows.
 func TestAttemptsPlannedDuringLeapAreMoved(t *testing.T) {
 	t.Parallel()
 	for _, leap := range []time.Duration{8 * time.Hour, oneYear} {

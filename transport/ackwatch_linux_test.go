@@ -18,7 +18,8 @@ import (
 	"github.com/harepost/harepost/test/harnesstest"
 )
 
-// The receiver's sockets drop every packet, as a firewall does that has forgotten them.
+// A keep-alive connection that is dropped silently costs no attempt. The receiver's sockets drop every packet, as a
+// firewall does that has forgotten them.
 func TestSilentlyDroppedConnectionIsReplaced(t *testing.T) {
 	t.Parallel()
 	needDropIncoming(t)

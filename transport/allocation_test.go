@@ -33,6 +33,7 @@ func TestSigningAllocations(t *testing.T) {
 	}
 }
 
+// The allocations for an exchange stay within a fixed budget.
 func TestExchangeAllocations(t *testing.T) {
 	for name, limit := range map[string]float64{"empty": 0, "usual": 0, "chunked": 0, "busy": 0} {
 		exchange := exchanging(t, targetResponses[name])

@@ -85,6 +85,7 @@ func inListedOrder(tr *Transport) {
 	tr.dialer.failures, tr.dialer.random = failedAddresses{}, func(int) int { return 0 }
 }
 
+// Each further address starts after 250 ms if a socket is free. IPv6 never races IPv4.
 func TestRaceStartsEachAddressWhenItMay(t *testing.T) {
 	needIPv6(t)
 	const off = time.Hour
@@ -126,6 +127,7 @@ func TestRaceStartsEachAddressWhenItMay(t *testing.T) {
 	}
 }
 
+// One bad address of a name costs 250 ms, once a minute.
 func TestAddressThatIsOffCostsOneDelayUntilItIsForgotten(t *testing.T) {
 	f := serveFleet(t, respondAndClose, machineA, machineB)
 	synctest.Test(t, func(t *testing.T) {
@@ -236,6 +238,7 @@ func TestRetryAfterTimeoutLeavesKeptConnectionsOnlyForAnotherAddress(t *testing.
 	}
 }
 
+// An HTTP status changes the order of a name's addresses only for retries.
 func TestTrafficStaysSpreadAfterADeploy(t *testing.T) {
 	for _, response := range []string{reply(503, ""), reply(500, ""), "not HTTP\r\n\r\n"} {
 		for _, failures := range []int{2, 10} { // all machines but one, and all

@@ -63,6 +63,7 @@ func TestCPUQueueServesTenantsInTurn(t *testing.T) {
 	})
 }
 
+// One customer's receivers do not block the handshakes of other customers.
 func TestCPUQueueLongStepDelaysOnlyItsTenant(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		q := newCPUQueue(1)

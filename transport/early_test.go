@@ -95,7 +95,8 @@ func testEarlyResponse(t *testing.T, scheme string, status int, end string, body
 	}
 }
 
-// The receiver responds first and reads afterwards, or sends the request back while it reads.
+// A receiver that still reads after its 2xx gets the whole body. The receiver responds first and reads afterwards, or
+// sends the request back while it reads.
 func TestRequestIsCompletedAfterAnEarlySuccess(t *testing.T) {
 	for _, scheme := range []string{"http", "https"} {
 		for _, echoes := range []bool{false, true} {

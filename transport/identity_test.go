@@ -99,6 +99,7 @@ func chainOf(leaf tls.Certificate, issuer *authority) tls.Certificate {
 	return leaf
 }
 
+// An expired certificate is refused, also after its chain was accepted.
 func TestRememberedChainEndsWithEachOfItsCertificates(t *testing.T) {
 	lasting := func(d time.Duration) func(*x509.Certificate) {
 		return func(c *x509.Certificate) { c.NotBefore, c.NotAfter = time.Now().Add(-d), time.Now().Add(d) }
@@ -180,6 +181,7 @@ func TestNewRootsEndSessionsAndRememberedChains(t *testing.T) {
 	})
 }
 
+// An expired or untrusted certificate is refused, also on a keep-alive connection.
 func TestKeptConnectionEndsWithItsTrust(t *testing.T) {
 	for name, end := range map[string]func(*site){
 		"not a trusted authority": func(s *site) { s.tr.SetRootCAs(newAuthority(s).pool) },

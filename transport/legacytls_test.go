@@ -19,6 +19,7 @@ import (
 
 func withLegacyTLS(o *Options) { o.LegacyTLS = true }
 
+// Outdated TLS needs both the operator's flag and the receiver's refusal of anything better.
 func TestOutdatedTLSIsNamedAndNeedsTheOption(t *testing.T) {
 	ca := newAuthority(t)
 	key, err := rsa.GenerateKey(rand.Reader, 1024) // quick to make

@@ -133,6 +133,7 @@ func TestOneOwnerUsesHalfOfTheLookups(t *testing.T) {
 	})
 }
 
+// A name with silent name servers delays only the first sends to it.
 func TestCheckDoesNotWaitForANameThatHasJustBeenSilent(t *testing.T) {
 	dns := serveDNS(t)
 	req := to(receiver(t, responding(always(reply(200, "", "Connection: close")))), "POST", "/", "{}")

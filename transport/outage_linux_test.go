@@ -10,6 +10,7 @@ import (
 	"github.com/harepost/harepost/test/must"
 )
 
+// A lack of sockets is the server's outage, not the receiver's failure.
 func TestSocketsRunOut(t *testing.T) {
 	t.Parallel()
 	runInNamespace(t, "TestInsideNamespaceWithoutAddresses")

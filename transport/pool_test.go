@@ -195,6 +195,7 @@ func TestPoolClosesSurplusOfABurstEarly(t *testing.T) {
 	pt.counts(0, 0, 0)
 }
 
+// Idle connections never keep a descriptor from an attempt.
 func TestAttemptsTakeTheirSocketsBackFromIdleConnections(t *testing.T) {
 	const size = 8
 	pt := newPoolTest(t, func(o *Options) { o.Conns = size })
@@ -273,6 +274,7 @@ func TestDialClosesIdleConnectionsBeforeItConnects(t *testing.T) {
 	}
 }
 
+// The idle connections of one host, application or account cannot displace all others.
 func TestFullPoolProtectsOthersFromOneHostOrOwner(t *testing.T) {
 	const size = 64
 	for name, greedy := range map[string]func(pt *poolTest, i int) *conn{

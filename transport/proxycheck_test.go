@@ -116,6 +116,7 @@ func TestRequestThatIsLostWithTheProxyUsesNoAttempt(t *testing.T) {
 	wantOutage(t, "a broken tunnel", do(s.Load().tr, behind("203.0.113.1")), OutageProxy)
 }
 
+// One target cannot feign an outage of the server.
 func TestFailureOfOneTargetBehindTheProxyIsNoOutage(t *testing.T) {
 	t.Parallel()
 	for name, respond := range map[string]func(net.Conn) bool{

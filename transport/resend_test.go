@@ -71,6 +71,7 @@ func resetting(c net.Conn) {
 
 func closing(c net.Conn) { c.Close() }
 
+// A keep-alive connection that is closed under a request costs no attempt.
 func TestRequestThatCrossesACloseIsResent(t *testing.T) {
 	ca := newAuthority(t)
 	ends := map[string]func(net.Conn){"close": closing, "close without an alert": func(c net.Conn) { tcpOf(c).Close() }, "reset": resetting}
@@ -99,6 +100,8 @@ func TestRequestThatCrossesACloseIsResent(t *testing.T) {
 	}
 }
 
+// An attempt sends its request at most twice. It sends again only after a refusal of the protocol or the TLS session,
+// or if no byte of a response has come before a quick close or missing acknowledgements.
 func TestRequestIsResentOnlyOnceAndOnlyInTheRace(t *testing.T) {
 	ca := newAuthority(t)
 	halfRecord := func(c net.Conn) { io.WriteString(tcpOf(c), "\x17\x03\x03\x00\x20abc"); tcpOf(c).Close() }

@@ -36,8 +36,8 @@ func afterRequest(serve func(net.Conn)) func(net.Conn) {
 	}
 }
 
-// With a BodyDuration of 1 ns, any body that needs a second read is too slow for an ordinary attempt.
-// A receiver's write of 15 MiB succeeds only if the attempt reads most of it.
+// A job that streams its 2xx is read to its end. With a BodyDuration of 1 ns, any body that needs a second read is
+// too slow for an ordinary attempt. A receiver's write of 15 MiB succeeds only if the attempt reads most of it.
 func TestOnlyAStreamIsReadToItsEnd(t *testing.T) {
 	const bytes = 15 << 20
 	plain, chunks := strings.Repeat("x", bytes), chunkOf(bytes)+"0\r\n\r\n"
@@ -215,6 +215,7 @@ var kindsOfJob = map[string]func(*Request){
 	"inbox":    func(r *Request) { r.MessageID = "msg_1" },
 }
 
+// If a stream is cut off, its attempt fails and shows no 2xx.
 func TestStreamIsDeliveredOnlyIfItEndsProperly(t *testing.T) {
 	ca := newAuthority(t)
 	for name, end := range streamEnds {

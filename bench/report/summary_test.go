@@ -40,6 +40,7 @@ lost        0 of the accepted sends, in the whole run
 	check(head + "\n")
 }
 
+// A benchmark's report shows a stall in any round.
 func TestStallInOneRoundShows(t *testing.T) {
 	r := Report{Scenario: "throughput"}
 	for number := 1; number <= 3; number++ {

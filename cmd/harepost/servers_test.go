@@ -85,6 +85,7 @@ func (w *twin) same(line string) {
 	must.Equal(w.t, line, w.run(line+w.there, exit.OK), w.run(line, exit.OK))
 }
 
+// "servers sync" prints no secret.
 func TestSyncCopiesSettingsAfterShowingThem(t *testing.T) {
 	w := openTwin(t)
 	w.run("accounts create erp --trusted", exit.OK)
@@ -144,6 +145,7 @@ func TestSyncCopiesOperationalEndpoints(t *testing.T) {
 	w.sync("--yes", exit.Failed, "manual", "the API hides some of its headers")
 }
 
+// "servers sync" deletes nothing.
 func TestSyncKeepsWhatOnlyTheSecondServerHas(t *testing.T) {
 	w := openTwin(t)
 	for _, line := range []string{"accounts create extra", "accounts set live --trusted"} {
@@ -170,6 +172,7 @@ func TestSyncKeepsWhatOnlyTheSecondServerHas(t *testing.T) {
 	w.sync(w.there, exit.Usage, "are both")
 }
 
+// "servers sync" names a new account only when the account has its settings.
 func TestSyncNamesANewAccountLastAndResumes(t *testing.T) {
 	w := openTwin(t)
 	w.run("accounts create erp --trusted", exit.OK)

@@ -79,6 +79,7 @@ func TestGoingBackMakesAForkAndABackup(t *testing.T) {
 	})
 }
 
+// A restored or copied server deletes and overwrites nothing of its original.
 func TestCopyBesideItsOriginalIsHeldAndThenWritesOnlyItsOwnLineage(t *testing.T) {
 	withThreeBackups(t, func(t *testing.T, original *server, dir string) {
 		keepOne := func(s *server) { s.options.Keep = Keep{Last: 1, Logs: 1} }

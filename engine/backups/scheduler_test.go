@@ -34,6 +34,7 @@ func TestSchedulerFollowsItsScheduleThroughRestarts(t *testing.T) {
 	})
 }
 
+// A backup is deleted only after a newer one has been read back.
 func TestFailedBackupDeletesNothingAndIsRetried(t *testing.T) {
 	for name, c := range map[string]struct {
 		fault     func(*server) *atomic.Bool
@@ -83,6 +84,7 @@ func TestFailedDeletionIsReportedAndMadeUpFor(t *testing.T) {
 	})
 }
 
+// A backup is deleted only by its own store.
 func TestServerOnAnEmptyDiskLeavesTheOldStoreAlone(t *testing.T) {
 	withThreeBackups(t, func(t *testing.T, old *server, dir string) {
 		old.stop()

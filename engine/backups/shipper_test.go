@@ -137,6 +137,7 @@ func TestFollowerKeepsWhatItsLeaderMayNotHaveShipped(t *testing.T) {
 	})
 }
 
+// After an outage of its target, continuous backup continues, or begins anew with a full backup.
 func TestOutageOfTheTargetIsReportedAndMadeUpFor(t *testing.T) {
 	for name, isLong := range map[string]bool{"within the bound": false, "beyond it": true} {
 		t.Run(name, func(t *testing.T) {

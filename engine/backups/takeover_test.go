@@ -20,6 +20,7 @@ func (s *server) restart(prepare ...func(*server)) (*server, []lineage.Mode) {
 	return again, []lineage.Mode{first, again.Current().Mode}
 }
 
+// A server that a restored one has replaced sends nothing when it returns. Any other server starts.
 func TestReturningServerIsACopyOnlyIfItsSuccessorRuns(t *testing.T) {
 	takeOver := func(lost *server) *server { return lost.startRestored(Want{}, lineage.Active) }
 	startsAtOnce := []lineage.Mode{lineage.Active, lineage.Active}
@@ -93,6 +94,7 @@ func TestReplacedServerThatIsActivatedReportsTheOtherAndStartsAgain(t *testing.T
 	})
 }
 
+// A restored server does not become active without data that its original has shipped, unless the operator chose so.
 func TestMovedServerWaitsIfItsOriginalHasNewerData(t *testing.T) {
 	for name, c := range map[string]struct {
 		isEarlier, isUnreadable, shipsNoLog bool

@@ -8,7 +8,8 @@ import (
 	"github.com/harepost/harepost/test/randtest"
 )
 
-// Failures of every kind follow each other at random. At each step, what is shown as left must be true.
+// By default, work that may have been done runs at most five times. Failures of every kind follow each other at
+// random. At each step, what is shown as left must be true.
 func TestDefaultAttemptsKeepTheirBounds(t *testing.T) {
 	randtest.Each(t, 20, func(t *testing.T, seed uint64) {
 		rng := rand.New(rand.NewPCG(seed, 1))

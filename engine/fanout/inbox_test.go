@@ -31,6 +31,7 @@ func TestReplacedSecretLastsItsGracePeriod(t *testing.T) {
 	must.Equal(t, "a secret that returns", rotated(t, time.Hour, "b", "a").Live(now), []string{"a", "b"})
 }
 
+// A secret or URL that is replaced without a grace period ends permanently, whatever the clock does.
 func TestRotationsAreLimitedAndRevocationIsFinal(t *testing.T) {
 	full := rotated(t, time.Hour, "b", "c", "d")
 	_, ok := full.Rotated("e", now, time.Hour, MaxOldInboxSecrets)

@@ -15,6 +15,7 @@ import (
 	"github.com/harepost/harepost/test/randtest"
 )
 
+// A payload is stored once, whatever the number of endpoints.
 func TestMessagePayloadIsStoredOnce(t *testing.T) {
 	l := newLeader(t, randtest.Source(t))
 	a := l.accounts[0]

@@ -242,6 +242,7 @@ func TestFirstAttemptSuccessWritesOneKey(t *testing.T) {
 	}
 }
 
+// Retention drops ranges, but never a pending delivery, or an old delivery that has finished recently.
 func TestRetention(t *testing.T) {
 	h := newModelLog(11)
 	for range 1500 {

@@ -115,6 +115,7 @@ var pastedCases = []struct {
 	{"0 9 * * *", "GMT −03:30", "at 09:00, every day, UTC-03:30", []string{"is 12:30 UTC"}},
 }
 
+// An expression that cron dialects read differently has a warning.
 func TestPastedExpressionHasItsMeaningOrAWarning(t *testing.T) {
 	for _, c := range pastedCases {
 		e := mustParse(t, c.text, c.zone)

@@ -17,6 +17,7 @@ func mustParse(t testing.TB, text string) *Filter {
 	return f
 }
 
+// Each kind of condition passes the right values. Numbers are compared exactly.
 func TestConditions(t *testing.T) {
 	// Each condition has the values that pass it, and after "|" those that do not. "-" is a missing field.
 	for condition, values := range map[string]string{
@@ -99,6 +100,7 @@ func TestPayloadIsDecodedOnceForAllFilters(t *testing.T) {
 	}
 }
 
+// The filters of one message have bounded work together.
 func TestTryDecidesRightlyOrNotAtAll(t *testing.T) {
 	e := &Event{Topic: "a", Data: []byte(`{"v":[` + strings.Repeat("0,", 20_000) + `2]}`)}
 	filters := map[*Filter]bool{

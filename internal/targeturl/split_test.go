@@ -10,8 +10,8 @@ import (
 
 func trustedRules() *Rules { return &Rules{Trusted: true, MaxChars: 2048} }
 
-// Each line of the file has a URL, and what the parser of release 0.2.0 returns for it: scheme, host,
-// port, request target and credentials.
+// A URL that 0.2.0 accepts is sent unchanged, except for invisible characters at its ends. Each line of the file has
+// a URL, and what the parser of release 0.2.0 returns for it: scheme, host, port, request target and credentials.
 func TestURLsOfEarlierReleaseAreUnchanged(t *testing.T) {
 	text, err := os.ReadFile("testdata/accepted-0.2.0.txt")
 	if err != nil {

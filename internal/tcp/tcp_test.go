@@ -93,7 +93,7 @@ func TestEverythingArrives(t *testing.T) {
 	}
 }
 
-// Errors match those of net.TCPConn.
+// Raw socket calls distinguish a timeout, an end of stream and a reset. Errors match those of net.TCPConn.
 func TestErrors(t *testing.T) {
 	one := make([]byte, 1)
 	t.Run("timeout", func(t *testing.T) {

@@ -138,6 +138,7 @@ func (c *company) addCustomers(n int) {
 	adding.Wait()
 }
 
+// Customers' trouble neither changes the company's verdict nor hides the company's own trouble.
 func TestCompanyIsGreenWithDeadCustomersAndSeesItsOwnTrouble(t *testing.T) {
 	t.Parallel()
 	harnesstest.Need(t, "promtool")

@@ -56,10 +56,14 @@ var scripts = rapid.Custom(func(t *rapid.T) script {
 // scriptVariable holds a script as JSON, to play it instead of random ones.
 const scriptVariable = "HAREPOST_MODEL_SCRIPT"
 
+// Every send and message arrives, or is listed as failed with a reason. All views agree with what the receiver saw,
+// through changes, resends, power cuts and jumps of the clock.
 func TestEveryDeliveryArrivesOrVisiblyFailsAndAllViewsAgree(t *testing.T) {
 	checkScripts(t, scripts, 40)
 }
 
+// Data that retention or the size limit has dropped causes no panic, no status 500 and no unset time in any view or
+// event.
 func TestServerThatDropsDataKeepsItsInvariants(t *testing.T) {
 	checkScripts(t, oldScripts, 12)
 }

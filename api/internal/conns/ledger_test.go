@@ -26,6 +26,7 @@ func (l *ledger) fill(account engine.AccountID) (sum int64) {
 	return sum
 }
 
+// Customers' slow downloads, uploads and connections leave the account its share.
 func TestCustomersTogetherLeaveAnAccountItsShare(t *testing.T) {
 	l := newLedger(64, 16, 2, 1)
 	if got := l.free(customer(1, 0)); got != 2 {

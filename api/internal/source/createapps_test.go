@@ -10,6 +10,7 @@ import (
 	"github.com/harepost/harepost/test/must"
 )
 
+// A source with create_apps=false creates no application.
 func TestSourceThatCreatesNoAppsRefusesAMessageOnTheWrongServer(t *testing.T) {
 	s := openShop(t)
 	s.knownAppsOnly = true

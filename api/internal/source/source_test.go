@@ -151,7 +151,8 @@ const (
 	message = `{"eventType":"paid","payload":{}`
 )
 
-// Without its receipt, a row would be offered again, and only the idempotency window would find it.
+// A committed row is accepted once, also beyond the idempotency window. Without its receipt, a row would be offered
+// again, and only the idempotency window would find it.
 func TestAcceptedRowsAreRemovedAfterACrashWithoutBeingOfferedAgain(t *testing.T) {
 	s := openShop(t)
 	for range 5 {
@@ -276,6 +277,7 @@ func TestBadRowsAreRefusedWithTheErrorsOfTheAPI(t *testing.T) {
 	must.Equal(t, "the sends", s.keys(), []string{"a"})
 }
 
+// Overload refuses no row.
 func TestRowsWaitInOrderForARateLimitOrASuspension(t *testing.T) {
 	s := openShop(t)
 	for range 3 {

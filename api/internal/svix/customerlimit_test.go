@@ -127,6 +127,7 @@ func TestSequentialRequestsArePacedByWorkAndNeverRefused(t *testing.T) {
 	}
 }
 
+// A customer's requests count by their processor time, however many it sends.
 func TestCustomerThatIgnoresRefusalsGetsLittleWorkAndFewResponses(t *testing.T) {
 	const connections, period, cost = 200, time.Minute, 20 * time.Millisecond
 	for method, concurrent := range map[string]int{"GET": concurrentReads, "POST": concurrentWrites} {

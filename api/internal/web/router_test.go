@@ -50,6 +50,7 @@ func TestRouterFindsDialectResourceAndParameters(t *testing.T) {
 	}
 }
 
+// Every route must declare the scope that it needs.
 func TestRouterRefusesConflictingAndUnscopedRoutes(t *testing.T) {
 	for why, second := range map[string]Route{
 		"a route twice":          {Method: "GET", Path: "/v1/{id}", Scope: NoScope},

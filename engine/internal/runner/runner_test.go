@@ -160,6 +160,7 @@ func TestFailingTaskIsLoggedOnceAndStalledAfterSeveralPeriods(t *testing.T) {
 	}
 }
 
+// A task that keeps failing or hangs is a condition. A task that advances, or waits on purpose, is not.
 func TestOnlyTroubleStallsATask(t *testing.T) {
 	var compacted atomic.Uint64
 	advance := func(err error) func(context.Context) error {

@@ -91,6 +91,7 @@ func (b *broker) source(more ...string) string {
 
 func envelope(request string) string { return `{"request":` + request + `}` }
 
+// A refused request is kept with its error, and blocks no other.
 func TestJetStreamDeliversAndRecordsUnreadableMessages(t *testing.T) {
 	t.Parallel()
 	in, ca := newInbox(t), cmdtest.NewAuthority(t)
@@ -228,8 +229,9 @@ func (b *broker) loseAcks(after int) (address string, lost <-chan struct{}) {
 	}), losing
 }
 
-// A server is killed at the worst moment: it has accepted a batch, and not acknowledged all of it. It
-// returns only after the others have emptied the stream.
+// Servers that share a consumer lose nothing, and a killed server leaves at most 500 duplicates. A server is killed
+// at the worst moment: it has accepted a batch, and not acknowledged all of it. It returns only after the others have
+// emptied the stream.
 func TestThreeServersShareAConsumerThroughAKill(t *testing.T) {
 	t.Parallel()
 	const maxDuplicates = 500

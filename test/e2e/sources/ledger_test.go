@@ -16,9 +16,9 @@ import (
 	"github.com/harepost/harepost/test/randtest"
 )
 
-// TestOutboxLosesAndRepeatsNothing kills the leader of three nodes HAREPOST_OUTBOX_N times, with other
-// faults between, while transactions overlap. The truth is a second table in the same transactions,
-// since a crash of the database leaves some commits in doubt.
+// TestOutboxLosesAndRepeatsNothing kills the leader of three nodes HAREPOST_OUTBOX_N times, with other faults
+// between, while transactions overlap. The truth is a second table in the same transactions, since a crash of the
+// database leaves some commits in doubt. Every committed row must be accepted exactly once.
 func TestOutboxLosesAndRepeatsNothing(t *testing.T) {
 	t.Parallel()
 	kills := randtest.Number(t, "HAREPOST_OUTBOX_N", 6)

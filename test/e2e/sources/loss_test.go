@@ -35,7 +35,8 @@ func (n *node) awaitCauses(want map[string]string) {
 	})
 }
 
-// Each stream gets 5 messages while the server runs, and 100 while it is down.
+// A stream that drops unread messages is a condition. Each stream gets 5 messages while the server runs, and 100
+// while it is down.
 func TestStreamsThatDropMessagesAreReported(t *testing.T) {
 	t.Parallel()
 	type config = jetstream.StreamConfig
@@ -132,6 +133,7 @@ func TestStreamsThatDropMessagesAreReported(t *testing.T) {
 	}
 }
 
+// A subject that matches no message of the stream is a condition.
 func TestMistypedSubjectIsReported(t *testing.T) {
 	t.Parallel()
 	b, in := newBroker(t, nil), newInbox(t)

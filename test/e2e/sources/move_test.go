@@ -233,7 +233,8 @@ func TestMoveRefusesWhatItCannotDoSafely(t *testing.T) {
 	old.run(moveTo(next), 9, "it has moved to https://third.example")
 }
 
-// A message that appeared after the response would overtake the drain.
+// The old server accepts no message after its response to movedTo. A message that appeared after the response would
+// overtake the drain.
 func TestNoMessageFollowsTheResponseToAMove(t *testing.T) {
 	t.Parallel()
 	n := startNode(t)

@@ -88,8 +88,9 @@ func firstArrivals(t *testing.T, r *svixuser.Receiver) (bodies []string) {
 	return bodies
 }
 
-// Three servers read a subject each. While acme moves from the first to the second, both are killed,
-// as is the command, and one message is published to the old subject too late.
+// Moving a customer loses and repeats no message, and keeps the order. Three servers read a subject each. While acme
+// moves from the first to the second, both are killed, as is the command, and one message is published to the old
+// subject too late.
 func TestCustomerMovesAmongThreeServersThroughKills(t *testing.T) {
 	t.Parallel()
 	brokers, apps := startReplicatedStream(t), []string{"acme", "bolt", "cask"}

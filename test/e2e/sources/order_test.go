@@ -62,6 +62,7 @@ func take(t *testing.T, c jetstream.Consumer, n int) (taken []jetstream.Msg) {
 	return taken
 }
 
+// A consumer's only reader accepts its messages in the stream's order.
 func TestOrderHoldsWhenMessagesAreLeftUnacknowledged(t *testing.T) {
 	t.Parallel()
 	b := newBroker(t, nil)

@@ -67,6 +67,7 @@ func migrated(name, id, more string) string {
 		GRANT SELECT, DELETE, UPDATE ON %[1]s TO relay;`, name, id, more)
 }
 
+// A row becomes one delivery or a refusal.
 func TestOutboxTakesEachRowOnceWhateverItsKeyAndError(t *testing.T) {
 	t.Parallel()
 	db, in := databaseWith(t, outboxSQL(t)+migrated("loose", "serial PRIMARY KEY", ", error varchar(20) NOT NULL DEFAULT ''")), newInbox(t)
@@ -108,6 +109,7 @@ func TestOutboxTakesEachRowOnceWhateverItsKeyAndError(t *testing.T) {
 	})
 }
 
+// An outbox whose rows cannot be seen fails, and its number of pending rows is unknown.
 func TestOutboxNamesTheSQLThatMendsATableOrItsPolicies(t *testing.T) {
 	t.Parallel()
 	const serial, reason = "serial PRIMARY KEY", ", error text"
@@ -177,6 +179,7 @@ func TestOutboxRefusesOnlyTheRowsThatAreNoUTF8(t *testing.T) {
 	}
 }
 
+// A locked row delays only its ordering key, queue or application.
 func TestOutboxPassesOverLockedRowsAndKeepsTheirOrder(t *testing.T) {
 	t.Parallel()
 	db, in, ordered := newDatabase(t), newInbox(t), newInbox(t)

@@ -78,6 +78,7 @@ func (c cluster) stopAndCheck() {
 	}
 }
 
+// No acknowledged message is lost when the leader is killed.
 func TestClusterServesOnEveryNodeAndSurvivesKilledLeader(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, harnesstest.Program(t), svixuser.SampleRetries, svixuser.EncryptionFlag(t))

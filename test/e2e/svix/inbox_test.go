@@ -96,6 +96,7 @@ func (l *inboxLedger) check() {
 	must.Equal(t, "bodies by message", got, want)
 }
 
+// A request that got a 2xx arrives, and a repeated key makes no second message.
 func TestInboxLosesAndRepeatsNothingThroughKills(t *testing.T) {
 	t.Parallel()
 	s := startProcess(t, filepath.Join(t.TempDir(), "data"), inboxRetries, svixuser.EncryptionFlag(t))

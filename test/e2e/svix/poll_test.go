@@ -73,6 +73,7 @@ func (r *roamer) consume(endpoint, name string) (ids []string) {
 	return ids
 }
 
+// No consumer skips an acknowledged message, and all see one order, through kills and changes of leader.
 func TestConsumersSeeOneOrderThroughKillsAndTransfers(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, harnesstest.Program(t))

@@ -93,6 +93,7 @@ func (c *collector) UploadTraces(ctx context.Context, batch []*tracepb.ResourceS
 	return nil
 }
 
+// Tracing refuses and delays no send, whatever the collector does.
 func TestExporterDropsBeyondItsQueueAndRecovers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var c collector

@@ -139,6 +139,7 @@ func listenTLS(t *testing.T, config *tls.Config) (url string) {
 	return server.URL
 }
 
+// No connection, TLS session or verified chain serves two credentials.
 func TestSessionsAndChainsAreKeptApartByIdentity(t *testing.T) {
 	_, org := serve(t, svixuser.Retries("none"), "--portal-egress-allow=127.0.0.0/8")
 	ca, app := cmdtest.NewAuthority(t), org.NewApp()

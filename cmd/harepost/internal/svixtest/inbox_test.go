@@ -99,6 +99,8 @@ func exchangeText(t *testing.T, address string, requests ...string) (statuses []
 	return statuses
 }
 
+// The handler gets the exact method, query, content type and body. It gets no cookie, and no incoming webhook-* or
+// svix-* header.
 func TestInboxForwardsTheExactRequest(t *testing.T) {
 	s, in := serveInbox(t, "github")
 	in.ep.Patch("", `{"url":"%s?own=1"}`, in.handler.URL).Is(200)
@@ -201,6 +203,7 @@ func stripeSignature(at time.Time, body string) string {
 	return fmt.Sprintf("t=%d,v1=%s", at.Unix(), svixuser.HexMAC(providerSecret, fmt.Sprint(at.Unix(), ".", body)))
 }
 
+// Each attempt is signed in the provider's format, with the present time.
 func TestRetryIsSignedWithThePresentTime(t *testing.T) {
 	t.Parallel()
 	s := newServer(t, svixuser.Retries("1h"))
@@ -263,6 +266,8 @@ func TestInboxEventTypesNeedNotExistAndSelectLongerOnes(t *testing.T) {
 	late.Await(1).SignedAsGitHub(providerSecret)
 }
 
+// A provider's secret signs only what the inbox has verified and no script has changed. Neither the provider's
+// signature nor its token goes to a restricted endpoint.
 func TestProofOfOriginIsOnlyForVerifiedRequestsAndChosenURLs(t *testing.T) {
 	for provider, c := range map[string]struct {
 		members, proof []string // proof has the headers that carry it

@@ -20,6 +20,7 @@ func (in testInbox) wantDuplicate(key string, of svixuser.Resource) {
 	in.newest().Has(`{"outcome":"duplicate","status":200,"msgId":%q}`, of.ID)
 }
 
+// A key marks duplicates for seven days, and only in its inbox. A request without a key is never a duplicate.
 func TestKeyMarksDuplicatesOfItsInboxForSevenDays(t *testing.T) {
 	s, in := serveInbox(t, "github")
 	const key = "a key/with:anything"

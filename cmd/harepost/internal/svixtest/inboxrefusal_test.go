@@ -43,6 +43,7 @@ func (s *testServer) hasMarker(text string) bool {
 	return len(names) > 0
 }
 
+// An unverified request writes nothing, and takes none of its account's rate or memory.
 func TestRefusalsCostNoDiskNoRateAndBoundedMemory(t *testing.T) {
 	s, in := serveInbox(t, "github", "--rate-limit=2")
 	const requests, kept = 25, 20
@@ -71,6 +72,7 @@ func TestRefusalsCostNoDiskNoRateAndBoundedMemory(t *testing.T) {
 	must.Equal(t, "an accepted and a refused request are stored", []bool{s.hasMarker(accepted), s.hasMarker(refused)}, []bool{true, false})
 }
 
+// Three refusals in a day are a condition.
 func TestRefusalsAmongAcceptedRequestsAreACondition(t *testing.T) {
 	s, in := serveInbox(t, "meta")
 	for _, end := range []func(){
@@ -149,6 +151,7 @@ func TestRefusalThatLosesAWebhookIsAConditionForADay(t *testing.T) {
 	}
 }
 
+// The listener of inboxes serves only their URLs and /readyz.
 func TestInboxListenerServesNothingElse(t *testing.T) {
 	public := harnesstest.Address(t)
 	s, in := serveInbox(t, "github", "--inbox-listen", public)
@@ -182,6 +185,7 @@ func TestInboxListenerServesNothingElse(t *testing.T) {
 	must.Equal(t, "status of a query with a space", exchangeText(t, s.address, spaced), []int{400})
 }
 
+// No view or log shows a provider's secret or token, and only the scope full is given the inbox's URL.
 func TestInboxShowsNoCredentialToReaders(t *testing.T) {
 	s, in := serveInbox(t, "gitlab-token", "--log-level=debug")
 	wrong := newMarker()

@@ -15,6 +15,7 @@ import (
 	"github.com/harepost/harepost/test/svixuser"
 )
 
+// A replaced secret ends with its grace period.
 func TestInboxWaitsForItsSecretAndAcceptsTwoInARotation(t *testing.T) {
 	s, _ := serve(t)
 	r := svixuser.NewReceiver(t, 200)
@@ -66,6 +67,7 @@ func TestOldURLsLastADayAndAreLimited(t *testing.T) {
 	check(len(urls) - 1)
 }
 
+// An inbox's secrets, and the headers and queries that it has received, are encrypted like payloads.
 func TestInboxIsEncryptedBackedUpAndRestored(t *testing.T) {
 	key, backup := svixuser.EncryptionFlag(t), filepath.Join(t.TempDir(), "backup.tar")
 	s, _ := serve(t, key, svixuser.Retries("1h"))
@@ -153,6 +155,7 @@ func TestFailuresOfAnInboxAreIngestEvents(t *testing.T) {
 	}
 }
 
+// Writing back a source of Svix Ingest neither removes a secret nor turns a check off.
 func TestWritingASourceBackKeepsItsCheck(t *testing.T) {
 	s, _ := serve(t)
 	org := s.newAccount()
@@ -187,6 +190,7 @@ func TestWritingASourceBackKeepsItsCheck(t *testing.T) {
 	sources.As("wrong|" + org.Token).Get("").Is(401)
 }
 
+// A placeholder verifies and signs nothing.
 func TestPlaceholderCountsAsNoSecretAndGetsNoGracePeriod(t *testing.T) {
 	s, _ := serve(t)
 	org := s.newAccount()

@@ -108,6 +108,7 @@ func TestCustomersAuthorityDoesNotVerifyTheCompanysTokenServer(t *testing.T) {
 	wantWarning(app.Send("a").AwaitAttempts(1).Only().Has(`{"response":"/ cert Bearer cert"}`), "")
 }
 
+// A credential goes only to URLs chosen by a party that may use it. Attempts and previews name what is withheld.
 func TestScriptsPathGetsWhatItsAuthorCouldHaveMoved(t *testing.T) {
 	s, _ := serve(t, svixuser.Retries("none"), allowCustomers)
 	org, ca := s.newAccount(), cmdtest.NewAuthority(t)
@@ -229,6 +230,7 @@ func TestOnlyTheCompanysScriptReachesAnInternalOrigin(t *testing.T) {
 	must.Equal(t, "requests", len(own.Arrivals())+len(other.Arrivals()), 1)
 }
 
+// A script's variables reach no log, and no caller that may not read the script.
 func TestVariablesReachOnlyThoseWhoMayReadTheScript(t *testing.T) {
 	s, _ := serve(t, svixuser.Retries("none"), "--log-level=debug")
 	org := s.newAccount()

@@ -143,6 +143,7 @@ func TestRetryingMessageCanBeSkipped(t *testing.T) {
 	wantOrder(r, first, second, third)
 }
 
+// An ordered endpoint has one request at a time, in order.
 func TestOrderHoldsThroughFailuresResendsAndRestarts(t *testing.T) {
 	s, org := serve(t, svixuser.Retries("1ms"), "--breaker-failures=0")
 	seed := randtest.Seed(t)

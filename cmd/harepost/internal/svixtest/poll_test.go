@@ -125,6 +125,7 @@ func TestConsumersHaveTheirOwnDurablePositions(t *testing.T) {
 	own.poll("leased").Lists(first, second, third)
 }
 
+// A page that is not confirmed returns when its lease ends.
 func TestLeaseHoldsUntilItsLastOffsetOrItsEnd(t *testing.T) {
 	s, org := serve(t)
 	p := newPoller(org.NewApp())
@@ -272,6 +273,7 @@ func TestPollTokenReachesOnlyItsEndpoint(t *testing.T) {
 	}
 }
 
+// A poll token pays for what it stores.
 func TestSeeksUseTheCustomersBudget(t *testing.T) {
 	s, org := serve(t, "--portal-budget-bytes=1048576")
 	p := newPoller(org.NewApp())

@@ -26,6 +26,7 @@ func (p poller) wantBehind(text string) {
 	})
 }
 
+// A consumer that is away is a condition before its messages expire, and learns how many it has missed.
 func TestConsumerIsBehindBeforeRetentionAndCountsMissedAfter(t *testing.T) {
 	t.Parallel()
 	for name, period := range map[string]time.Duration{"whole days": 10 * day, "part of a day": 10 * time.Hour} {

@@ -54,6 +54,7 @@ func TestEmptyPollWritesNothing(t *testing.T) {
 	idle.get(consumersPath).Count(0)
 }
 
+// A waiting poll gets no page once its token has ended.
 func TestWaitingPollEnds(t *testing.T) {
 	s, org := serve(t)
 	p := newPoller(org.NewApp())
@@ -88,6 +89,7 @@ func TestDisconnectedPollTakesNoLease(t *testing.T) {
 	p.poll("c").Lists(id)
 }
 
+// Waiting polls are bounded, and leave connections to senders.
 func TestWaitingPollsAreBoundedAndLeaveConnections(t *testing.T) {
 	s, org := serve(t, "--max-connections=24") // an application may have 1, an account 12, and all 18
 	var waiting []poller

@@ -15,6 +15,7 @@ func setScript(ep svixuser.Resource, statements string, args ...any) {
 	ep.Patch("/transformation", `{"enabled":true,"code":%q}`, "function handler(w) {\n"+fmt.Sprintf(statements, args...)+";\nreturn w }").Is(204)
 }
 
+// The signature covers what is sent, not the original payload.
 func TestTransformedRequestIsSignedAndShown(t *testing.T) {
 	s, org := serve(t, svixuser.EncryptionFlag(t))
 	app, ep, r := svixuser.Subscribe(org, 200)
@@ -52,6 +53,7 @@ func TestUnchangedPayloadKeepsItsBytes(t *testing.T) {
 	must.Equal(t, "raw payload", r.Await(2).Body, "<a/>")
 }
 
+// The original payload is never sent in place of a script's result.
 func TestFailingScriptSendsNothingUntilItIsRepaired(t *testing.T) {
 	s, org := serve(t, svixuser.Retries("1h"))
 	app, ep, r := svixuser.Subscribe(org, 200)
@@ -124,6 +126,7 @@ func TestCanceledRequestIsNeitherSentNorAFailure(t *testing.T) {
 	s.stopAndCheck()
 }
 
+// A credential reaches no other origin that a script has chosen.
 func TestChangedURLIsRestrictedAndTakesNoCredential(t *testing.T) {
 	s, org := serve(t, svixuser.Retries("none"))
 	app, own, other, tokens := org.NewApp(), svixuser.NewReceiver(t, 200), svixuser.NewReceiver(t, 200), newTokenServer(t)
@@ -221,6 +224,7 @@ func TestLargePayloadIsTransformed(t *testing.T) {
 	must.Equal(t, "kept bytes", len(kept.Text("body")), 20_000)
 }
 
+// A script is stopped at its limits, and does not reach the server.
 func TestHostileScriptsAreStopped(t *testing.T) {
 	_, org := serve(t)
 	ep := org.NewApp().NewEndpoint(svixuser.UnusedURL)

@@ -82,6 +82,7 @@ func (s *server) wantTogether(refused *Token, text string) {
 	all.Wait()
 }
 
+// A credential has one token request at a time.
 func TestConcurrentAttemptsMakeOneRequest(t *testing.T) {
 	run(t, `{"access_token":"t#"}`, func(s *server) {
 		s.wantTogether(nil, "t1")

@@ -36,6 +36,7 @@ func TestLookupsLeakNoSlotAfterTimeouts(t *testing.T) {
 	})
 }
 
+// A name with silent name servers holds only one lookup slot.
 func TestSendsToOneNameShareASlot(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := NewLookups()

@@ -127,6 +127,7 @@ func TestDistantEndIsSilentThenANoticeThenAWarning(t *testing.T) {
 	wantWithin(t, "the notice for an end in 50 days", o.notice, day, 2*day+time.Hour)
 }
 
+// A store that has levelled off raises no warning.
 func TestHealthyStoreRaisesNoWarning(t *testing.T) {
 	t.Parallel()
 	for name, s := range map[string]store{
@@ -155,7 +156,8 @@ func TestLimitAboveTheDiskIsNoCure(t *testing.T) {
 	wantWithin(t, "the warning", o.warning, time.Hour, o.full/4)
 }
 
-// Whatever the rate, the retention and the moment at which the traffic rises, a person has most of the time that is left.
+// A lasting growth that will fill the disk raises a warning early. Whatever the rate, the retention and the moment at
+// which the traffic rises, a person has most of the time that is left.
 func TestEveryLastingRiseIsForeseen(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(20) {

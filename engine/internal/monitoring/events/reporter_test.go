@@ -69,6 +69,7 @@ func TestEventRefusedByOverloadIsSentOnceLater(t *testing.T) {
 	}
 }
 
+// One customer or account cannot use up the operator events of the others.
 func TestEachApplicationAndAccountHasItsShareOfEvents(t *testing.T) {
 	r, out := newReporter(t)
 	for _, c := range []struct {

@@ -6,6 +6,7 @@ import (
 	"testing"
 )
 
+// No cache hides an acknowledged change.
 func TestCacheDiscardsLoadThatRacedWithChange(t *testing.T) {
 	c, key := &cache[string]{generationBytes: 1 << 10}, []byte("key")
 	for _, invalidate := range []func(){func() { c.drop(1, key) }, c.dropAll} {

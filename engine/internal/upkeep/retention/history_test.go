@@ -74,6 +74,7 @@ func TestDroppedBytesAreNoMoreThanTheStoreHas(t *testing.T) {
 	}
 }
 
+// The data limit never drops the payload of a pending delivery.
 func TestTrimDropsAllMessagesExceptPendingOnes(t *testing.T) {
 	c := coretest.New(t)
 	a, want := coretest.NewAccount(t, c), make(map[delivery.ID]string)

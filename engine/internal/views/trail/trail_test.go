@@ -95,6 +95,7 @@ func (f *fixture) flood(name string, rounds int) int {
 	return 6 * rounds
 }
 
+// A customer's audit entries are bounded and counted.
 func TestFloodIsBoundedCountedAndHidesNoExistingEndpoint(t *testing.T) {
 	f := newFixture(t)
 	made := f.flood("early", 40)

@@ -119,6 +119,7 @@ func (f *fixture) pageCases() []pageCase {
 	}
 }
 
+// A page of messages or attempts reads no items that its filter rejects, except among the attempts of one message.
 // The endpoint has 8,000 attempts, far more than any read may visit.
 func TestPageCostsWhatItReturns(t *testing.T) {
 	f := newFixture(t)

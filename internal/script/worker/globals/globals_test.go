@@ -34,6 +34,7 @@ func newEvaluator(t testing.TB) func(expression string) (string, Warnings) {
 	}
 }
 
+// A script's dates, numbers and sort orders are those of Node, or the attempt has a warning.
 func TestResultsAreThoseOfNodeOrHaveAWarning(t *testing.T) {
 	golden, err := os.ReadFile(cmp.Or(os.Getenv("HAREPOST_NODE_RESULTS"), "testdata/node.jsonl"))
 	check(t, err)
