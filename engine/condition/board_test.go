@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"os"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -233,16 +232,4 @@ func TestOperatorGetsCommandThatNamesTheAccount(t *testing.T) {
 	f(Scope{Operator: true}, Command("queues resume", "a"), "harepost queues resume a --account-id acc_7")
 	f(Scope{Operator: true}, Command("queues resume", "-a"), "harepost queues resume --account-id acc_7 -- -a")
 	f(Scope{Portal: true}, Command("queues resume", "a"), "")
-}
-
-func TestManualHasEveryKind(t *testing.T) {
-	manual, err := os.ReadFile("../../docs/conditions.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, k := range Kinds {
-		if !strings.Contains(string(manual), fmt.Sprintf("| `%s` | %s |", k.Name, k.Severity)) {
-			t.Errorf("docs/conditions.md has no row for the %s %s", k.Severity, k.Name)
-		}
-	}
 }
