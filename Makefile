@@ -353,6 +353,10 @@ api-docs: ## generators: generate both OpenAPI documents from the routes and typ
 metric-docs: ## generators: generate the table in docs/metrics.md from api/metricdoc/metrics.txt
 	$(GOTEST) -count=1 ./api/metricdoc -run '^TestManualListsEveryMetric$$' -update-manual
 
+.PHONY: condition-docs
+condition-docs: ## generators: generate the tables in docs/conditions.md from the comments in engine/condition/kinds.go
+	$(GOTEST) -count=1 ./engine/condition -run '^TestManualListsEveryKind$$' -update-manual
+
 .PHONY: help-docs
 help-docs: program ## generators: generate the tables in docs/settings.md and docs/command-line.md from the program's help
 	$(GOTEST) -count=1 ./test/e2e/docs -run '^TestManualListsEvery(Flag|Command)$$' -update-manual

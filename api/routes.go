@@ -15,7 +15,9 @@ func (s *Server) routes(own *native.Handlers, fanOut *svix.API) []web.Route {
 		{Method: "GET", Path: "/v1/stats", Access: native.Overview, Scope: web.Read, Handle: getStats, Doc: web.Doc{
 			ID: "getStats", Tag: "Deliveries", Summary: "Get the statistics of the last hour, day or week",
 			Description: "Returns counts for the account, by default of the last 24 hours. With the admin token and no account_id, it covers the whole server and adds the disk and " +
-				"the cluster. With one of destination, endpoint and app, it covers only that receiver. The counts of a day or a week survive a restart; a crash can lose their last minute.",
+				"the cluster. With one of destination, endpoint and app, it covers only that receiver. The counts of a day or a week survive a restart; a crash can lose their last minute. " +
+				"Each event counts in the period in which it happens, so a period can have more delivered than accepted. Test events are not counted, and " +
+				"durations are accurate to about 25%. An application's counts include its deleted endpoints.",
 			Params: []string{"StatsPeriod", "StatsDestination", "StatsEndpoint", "StatsApp"}, Out: web.Out(200, "Stats", "The statistics"),
 			Responses: []string{"NotFound"},
 		}},
@@ -123,7 +125,9 @@ func (s *Server) routes(own *native.Handlers, fanOut *svix.API) []web.Route {
 				"A copy, and a server whose disk is full or whose data is at its limit, stays ready, because it serves " +
 				"everything except sends, and reports that in accepting_sends. A cluster node is ready if it is the leader, or if it knows the " +
 				"leader, can connect to it, has nearly caught up and is able to become leader. " +
-				"A node that lacks keys for the encrypted data is not ready.",
+				"A node that lacks keys for the encrypted data is not ready. Nor is a follower that is over 1,000 log entries behind, has not " +
+				"caught up since it started or lost contact, or has been unable to connect to the leader for five seconds, for which its log has " +
+				"the cause.",
 			Responses: []string{"Ready"},
 		}},
 		{Method: "GET", Path: "/metrics", Scope: web.NoScope, Handle: s.metricsFor(own.IsOperator), Flags: probe, Doc: web.Doc{

@@ -293,8 +293,8 @@ func (o *Options) withDefaults() {
 // of a disk below 4 GiB, for deliveries, and most of a memory budget below 1 GiB. It returns the
 // number of bytes to keep free on the disk. dir must exist.
 //
-// In-memory deliveries get 1/32 of the memory. A delivery that leaves memory during its attempt
-// costs the applier several times as much.
+// In-memory deliveries get 1/32 of the memory, and at most 128 MiB. A delivery that leaves memory during
+// its attempt costs the applier several times as much.
 func (o *Options) fitSizes(dir string) (reserve int64) {
 	// Smaller memtables cost writes: with payloads of 300 bytes, 8 MiB wrote 3.0 to 5.2 bytes
 	// for each byte of payload, and 32 MiB wrote 2.6 to 2.8 (bench throughput --connections 64).

@@ -70,7 +70,8 @@
 // A dial tries up to four addresses of a name, and IPv6 only after IPv4 has failed. Within a family,
 // the next address starts after 250 ms, beside the earlier ones (connect.go). An address that has just
 // failed to connect or respond is tried last, and for a retry so is one that has responded with a 5xx
-// (addresses.go). A name with one address takes none of these paths.
+// (addresses.go). A failure is remembered for a minute, so one machine can get most of the traffic
+// after a deploy. A name with one address takes none of these paths.
 //
 // # Idle connections
 //

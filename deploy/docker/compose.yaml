@@ -20,6 +20,7 @@ services:
       - "127.0.0.1:8080:8080"
     volumes:
       - data:/data
+    # So "harepost demo" needs -e TMPDIR=/data in this service, and "harepost bench" needs --dir /data.
     read_only: true
     cap_drop: [ALL]
     security_opt: ["no-new-privileges:true"]

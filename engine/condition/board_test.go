@@ -74,6 +74,7 @@ func TestEachScopeSeesItsOwn(t *testing.T) {
 	f(Scope{Operator: true}, "outage storage_low")
 }
 
+// A check that fails is an error, and never leads to a clean verdict.
 func TestFailedCheckIsAnErrorForEveryone(t *testing.T) {
 	b := newBoard(new(uint64(1)))
 	b.Register("endpoints", Apps, func(*Survey) error { return errors.New("a secret of another account") })

@@ -165,7 +165,7 @@ var (
 		"Renew the certificate, and reload the server. Until then, new connections fail."})
 
 	// LeadershipGivenUp is raised when the node has given up the leadership within the last hour, because of
-	// an outage on its side. See docs/destinations.md#in-a-cluster.
+	// an outage on its side. See docs/destinations.md#an-outage-on-the-servers-side.
 	LeadershipGivenUp = declare(Kind{"leadership_given_up", Warning, OperatorOnly, true, "cluster", "Leadership given up",
 		"Repair the node's way to the receivers before it leads again. This warning ends after an hour, or when the node restarts."})
 
@@ -201,7 +201,7 @@ var (
 		"If the node does not catch up, check its disk and its network."})
 
 	// NodeDiffers is raised when a node runs another release than the leader, or has other settings or older
-	// time zone rules. See docs/cluster.md#plan-the-nodes.
+	// time zone rules. See docs/cluster.md#go-to-real-machines.
 	NodeDiffers = declare(Kind{"node_differs", Warning, OperatorOnly, false, "cluster", "Nodes differ",
 		"Give all nodes the same release and time zone rules, and restart them one at a time."})
 
@@ -221,7 +221,7 @@ var (
 		"Repair the backup target; until then, a lost disk costs the data since that time."})
 
 	// TargetUnusable is raised when a follower cannot use its `--backup-to`, or the leader cannot write or
-	// delete its heartbeats there. See docs/backup.md#requests-and-upload-volume.
+	// delete its heartbeats there. See docs/backup.md#what-a-provider-bills.
 	TargetUnusable = declare(Kind{"backup_target_unusable", Warning, OperatorOnly, true, "backup", "Backup target failing",
 		"Give the node a --backup-to and credentials that work, before it has to make the backups."})
 
@@ -354,7 +354,7 @@ var (
 
 	// RetriesWaiting is raised when a receiver accepts deliveries, but others that have failed there wait for
 	// retries that are over a minute away. Customers' receivers do not count. The deliveries can be retried
-	// now. See docs/changing.md#run-it-now.
+	// now. See docs/dead-letters.md#run-it-now.
 	RetriesWaiting = declare(Kind{"retries_waiting", Notice, Account, false, "destination", "Backlog waits",
 		"Retry them now, or let them wait for their planned retries."})
 
@@ -447,7 +447,7 @@ var (
 		"Look for a cause that they share, such as the server's network or clock, or a changed payload."})
 
 	// EndpointBlocked is raised when a failed message blocks the later messages of an ordered endpoint.
-	// See docs/ordered-endpoints.md.
+	// See docs/fan-out.md#ordered-endpoints.
 	EndpointBlocked = declare(Kind{"endpoint_blocked", Warning, Customer, false, "endpoint", "Blocked",
 		"Replay the failed message, or skip it to let the others go."})
 
@@ -461,7 +461,7 @@ var (
 		"Try the filter on a message that should pass."})
 
 	// FilterNeverMatches is raised when an enabled endpoint has a filter that no message can pass.
-	// See docs/filters.md#spellings-that-are-refused.
+	// See docs/transformations.md#filters.
 	FilterNeverMatches = declare(Kind{"filter_never_matches", Warning, Customer, false, "endpoint", "Filter cannot match",
 		"Correct the filter, and then replay the missing messages."})
 
@@ -505,7 +505,7 @@ var (
 		"If your handler replies in its response, point these requests directly at it, or reply through the provider's API."})
 
 	// CertificateExpiring is raised when a client certificate that Harepost presents to receivers expires in
-	// less than 30 days. See docs/credentials.md#expiry.
+	// less than 30 days. See docs/verifying-signatures.md#client-certificates-and-cas.
 	CertificateExpiring = declare(Kind{"certificate_expiring", Warning, Customer, false, "credential_certificate", "Certificate expires",
 		"Replace the certificate."})
 )

@@ -481,10 +481,9 @@ func (h *Handlers) overviewRoutes() []web.Route {
 		}},
 		{Method: "GET", Path: "/v1/audit", Access: Overview, Scope: web.Read, Handle: h.listAudit, Doc: web.Doc{
 			ID: "listAudit", Tag: "Keys and secrets", Summary: "List the audit trail",
-			Description: "Returns who changed what and when, newest first. With the admin token and no account_id, it covers all accounts and the server. A " +
-				"page reads at most 2,000 entries, so a short or empty one need not be the last.",
-			Params: []string{"AuditAction", "AuditActor", "AuditObject", "Since", "Until", "Limit", "AuditCursor"},
-			Out:    web.Out(200, "AuditPage", "A page of results"),
+			Description: auditDescription,
+			Params:      []string{"AuditAction", "AuditActor", "AuditObject", "Since", "Until", "Limit", "AuditCursor"},
+			Out:         web.Out(200, "AuditPage", "A page of results"),
 		}},
 	}
 }
@@ -558,7 +557,9 @@ func (h *Handlers) operatorTokenRoutes() []web.Route {
 			ID: "createOperatorToken", Tag: "Operators", Summary: "Create an operator token",
 			Params: []string{repeatKey},
 			Description: "It replaces the admin token on the routes of its scope, and appears only in this response. A change of the admin token revokes " +
-				"it. The first one creates the operator's account.",
+				"it. The first one creates the operator's account, whose deletion revokes all. With account_id, the scope read reads what a read " +
+				"key of that account can. No operator token works under /api/v1. A node that cannot reach the leader still accepts one for backups " +
+				"and the cluster's status, even if it was revoked meanwhile.",
 			In: "OperatorTokenRequest", Out: web.Out(201, "NewOperatorToken", "The token, which is shown only once"), NoStore: true,
 		}},
 		{Method: "DELETE", Path: "/v1/operator-tokens/{id}", Access: Admin, Scope: web.Full, Handle: h.DeleteOperatorToken, Doc: web.Doc{

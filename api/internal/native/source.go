@@ -23,7 +23,9 @@ type sourceJSON struct {
 	// Its URL without credentials and parameters
 	Address string `json:"address,omitzero"`
 	ownerJSON
-	// Whether this node reads it
+	// `waiting`: reachable, but held up by a rate limit, a suspended account, overload, a full disk, a
+	// locked row or unacknowledged messages. `failing`: unreadable, or its account is deleted.
+	// `standby`: this node is connecting, is not the leader, or was restored with `--copy`
 	State string `json:"state" schema:"enum: [reading, waiting, failing, standby]"`
 	// Why it waits or fails
 	Reason string `json:"reason,omitzero"`

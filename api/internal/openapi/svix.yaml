@@ -15,6 +15,22 @@ info:
 
     An unknown field of a body gets 422, unless it is null or a response has shown it. Unknown parameters are ignored, and null counts as absent except in a PATCH. A path may end with a slash. HEAD works wherever GET does. An unknown path gets the response NotFound, an unsupported method MethodNotAllowed, and OPTIONS Preflight. Every response has the headers X-Request-Id and Access-Control-Allow-Origin, and most have Cache-Control: no-store. The exception is a request whose line and headers are too large or do not arrive: its error may be that of /v1, without Access-Control-Allow-Origin. The limits in this document are defaults, and server flags can change some of them.
 
+    An object that was read can be written back, and fields that only the server sets keep their values. Changing an id, or an event type's name, gets 422. A serializer's mark such as `$type` is accepted. Three settings have two names: eventTypes and filterTypes, throttleRate and rateLimit, featureFlags and featureFlag. If the two values differ, the one that was changed applies. If that is uncertain, as when the object has changed since it was read, the request gets 422. To change only the older name, send back updatedAt too.
+
+    Besides the differences in docs/svix-api.md, Harepost differs from Svix's open source server in these ways:
+
+    - It has these features of Svix's cloud: transformations, OAuth2, mutual TLS, replay-missing, bulk-replay, expunge-all-contents, the OpenAPI import, background tasks, tags, payloadRetentionHours and with_msg.
+    - It has API keys, capabilities and expire-all.
+    - A recovery is not limited to 10,000 messages.
+    - An Ed25519 key signs with v2a as well as v1a.
+    - More headers are reserved; see the schema Headers.
+    - An application's token may send an empty list of event types, as svix-react does.
+    - Characters and lengths follow the less strict of Svix's server and cloud, with a limit where Svix has none.
+    - A whole OpenAPI document as a schema, and a name of dots alone, get 422.
+    - Errors have other words, except that those about URLs contain `must be http or https` or `endpoint_https_only`.
+
+    Like that server, Harepost ignores the cloud's expanded_statuses and a token's sessionId. A destination's batchSize and maxWaitSecs have no effect either. Unlike in Svix's cloud, deleting an endpoint's mtls settings also removes its CAs.
+
     In a cluster, every node accepts every request and forwards it to the leader if necessary. X-Harepost-Node names the node that handled it. A stale read also has X-Harepost-Applied-Index and X-Harepost-Age-Ms.
 servers: [{url: /}]
 
@@ -22,13 +38,43 @@ tags:
   - {name: Applications, description: Manage your customers.}
   - {name: Endpoints, description: Manage the URLs that receive an application's messages.}
   - {name: Messages, description: 'Create, read and replay messages.'}
-  - {name: Attempts, description: Read the requests that were made to endpoints.}
-  - {name: Polling, description: Read an endpoint's messages instead of receiving requests.}
-  - {name: Inboxes, description: Receive and verify the webhooks of other services.}
-  - {name: Tasks, description: Replay or expunge many messages in the background.}
+  - name: Attempts
+    description: |-
+      Read the requests that were made to endpoints.
+
+      Retries follow --svix-retry-schedule. A waiting message keeps its number of attempts if delays are added to the schedule. A Retry-After can at most double a delay, and within that limit the retry never comes earlier. After a 429 with a Retry-After of at most a minute, the retry comes at that time. Up to five such attempts do not count toward the schedule, unless it has no retries.
+
+      A replay or an update of a throttled endpoint tries it again without waiting, and a new URL starts without the old one's throttling. Two short outages five days apart do not disable an endpoint that rarely gets messages, unless a message fails its last attempt.
+
+      A waiting message that is dropped gets an attempt with the status code 0, whose response is `canceled:` and the reason. That counts as no failed attempt. The message is then canceled, or failed if its endpoint is disabled. A message that has arrived before stays a success.
+  - name: Polling
+    description: |-
+      Read an endpoint's messages instead of receiving requests.
+
+      After a commit of only a part of a page, the rest comes again when the lease expires. A commit of a page from before a seek is ignored, unless the server has restarted or the leader has changed in between: the commit then undoes the seek.
+
+      After a restore from a backup, each consumer has the backup's position. Committing the offset of a lost message skips nothing; if that gets 422, poll again.
+
+      With readPoller, messages stay pending. It is the only way to poll a restored server that does not deliver.
+
+      The condition consumer_behind begins when an unread message has used half of its retention time, or earlier if the data exceeds three quarters of --max-data-bytes. A page's missed does not count messages whose payload has expired.
+  - name: Inboxes
+    description: |-
+      Receive and verify the webhooks of other services.
+
+      Svix Ingest's routes cover sources with their URL, portal link and log, and their endpoints with secrets, headers and transformations. They show an inbox of a provider that Svix lacks as generic-webhook, because the libraries fail on an unknown type. Saving such a source unchanged keeps its secret and its verification. Svix's Terraform provider is untested with those routes.
+  - name: Tasks
+    description: |-
+      Replay or expunge many messages in the background.
+
+      A replay's successful attempt drops the message's planned retries. A message whose attempt fails needs another replay, unless a retry is planned. Your tasks for one endpoint run one after another, within its rate limit, and do not wait for the customer's tasks. A task fails if its endpoint is disabled or deleted, or the account is suspended.
   - {name: Event types, description: Describe the kinds of messages.}
-  - {name: Operational webhooks, description: "Receive messages about your customers' endpoints. Those about an inbox also have sourceId, and its failures have the types ingest.endpoint.disabled, ingest.message.attempt.failing, ingest.message.attempt.exhausted and ingest.message.attempt.recovered."}
-  - {name: Tokens, description: Give customers access to their own application.}
+  - {name: Operational webhooks, description: "Receive messages about your customers' endpoints. Those about an inbox also have sourceId, and its failures have the types ingest.endpoint.disabled, ingest.message.attempt.failing, ingest.message.attempt.exhausted and ingest.message.attempt.recovered. Each is stored together with the change that causes it, even on a full disk, so only damaged data can lose one. You can also subscribe as on Svix's open source server: in the organization org_00000000000SvixManagement00, add endpoints to an application whose uid is your organization's id."}
+  - name: Tokens
+    description: |-
+      Give customers access to their own application. If a restricted API key has created a token, revoking the key revokes the token too.
+
+      An organization's id is any text that begins with org_, and is case-sensitive. Only an account from `harepost accounts create` loses its JWTs when it is deleted. The JWT secret is text for HS256, HS384 and HS512, and otherwise a PEM key. With a public key, the server accepts the JWTs that the key verifies, and signs its own with a generated secret.
   - {name: Server, description: Monitor the server.}
 
 x-packages:
@@ -78,7 +124,12 @@ components:
     IdempotencyKey:
       name: Idempotency-Key
       in: header
-      description: For 12 hours after a success, a request with the same key, token, path and query gets the first result and is not carried out again. With another body, it gets 409.
+      description: |-
+        For 12 hours after a success, a request with the same key, token, path and query gets the first result and is not carried out again. With another body, it gets 409.
+
+        Messages are compared by event type, eventId, channels, tags and payload. White space and the order of the payload's members do not count, and neither does a payload that has expired or was erased.
+
+        A new message, application or endpoint is stored together with its key. Other requests can run twice if the server crashes before it has stored the key.
       schema: {type: string}
       example: order-1
     Consistency:
@@ -148,7 +199,7 @@ components:
     Status:
       name: status
       in: query
-      description: Only items with this status. 4 is for messages that a script has canceled; one that a request has canceled counts as failed.
+      description: Only items with this status
       schema: {type: integer, enum: [0, 1, 2, 3, 4]}
       example: 2
     StatusCodeClass:
@@ -333,7 +384,7 @@ components:
       type: string
       pattern: '^[^*]+(\.\*)?$'
       maxLength: 258
-      description: "An event type, or a wildcard: a name followed by `.*`. `order.*` selects order.paid, order.item.added and future types of that group, but neither order nor orders.paid. An inbox also takes its provider's spelling, such as orders/create."
+      description: "An event type, or a wildcard: a name followed by `.*`. `order.*` selects order.paid, order.item.added and future types of that group, but neither order nor orders.paid. A new wildcard must match a type that is not archived. It also selects types that are archived, hidden by a feature flag or not in the catalog. An inbox also takes its provider's spelling, such as orders/create."
       examples: [order.paid, order.*]
     OptionalName:
       type: [string, 'null']
@@ -383,7 +434,7 @@ components:
     URL:
       type: string
       maxLength: 8192
-      description: An http or https URL, which may have a user name and password. A token without ViewEndpointSecret sees those as ***, and may send that URL back unchanged.
+      description: An http or https URL. Its user name and password become basic authentication, unless the endpoint has an Authorization header. A token without ViewEndpointSecret sees those as ***, and may send that URL back unchanged.
       examples: [https://your-app.com/hooks]
     Secret:
       type: [string, 'null']
@@ -394,7 +445,7 @@ components:
       type: [object, 'null']
       additionalProperties: {type: string, maxLength: 4096}
       maxProperties: 64
-      description: Headers for every attempt. An endpoint has at most 64, of 16 KiB together. Names that describe the connection, the body or the signature are refused.
+      description: Headers for every attempt. An endpoint has at most 64, of 16 KiB together. Reserved names are refused, which include Content-Type, User-Agent, Host, Connection, Expect, Trailer, `Proxy-*`, `svix-*`, `X-Harepost-*` and the three headers of Standard Webhooks.
       examples: [{X-Tenant: '17'}]
     Schemas:
       type: [object, 'null']
@@ -404,7 +455,7 @@ components:
     Status:
       type: integer
       enum: [0, 1, 2, 3, 4]
-      description: "0: success. 1: pending, before the first attempt. 2: fail, with no attempt planned. 3: sending, before a retry or a resend. 4: canceled by the endpoint's script."
+      description: "0: success. 1: pending, before the first attempt. 2: fail, with no attempt planned. 3: sending, before a retry or a resend. 4: canceled by a person or by the endpoint's script."
       examples: [0]
     StatusText: {type: string, enum: [success, pending, fail, sending, canceled], description: The status as a word, examples: [success]}
     WaitingFor:
@@ -491,7 +542,7 @@ components:
       required: [data]
       properties: {data: {type: array, items: {$ref: App}, maxItems: 250, description: The items}}
       examples: [{data: [], iterator: null, prevIterator: null, done: true}]
-    TrustURL: {type: [boolean, 'null'], description: true lifts the restriction for the url of the same request. An application's token gets 422., examples: [true]}
+    TrustURL: {type: [boolean, 'null'], description: "true approves the url of the same request, and lifts the restriction. The approval also covers any OAuth2 token URL that an API key sets later. An application's token gets 422.", examples: [true]}
     EndpointRoute:
       type: object
       description: Where an endpoint is, and which messages it receives
@@ -504,7 +555,7 @@ components:
         channels: {$ref: EndpointChannels}
         throttleRate: {$ref: Rate}
         rateLimit: {$ref: Rate, description: The older name of throttleRate, deprecated: true}
-        restricted: {$ref: Flag, description: 'A restricted endpoint reaches only public addresses and --portal-egress-allow, and no port of another protocol. In a request, true restricts it. False has no effect beside a url; without one, a PATCH of a restricted endpoint gets 422.'}
+        restricted: {$ref: Flag, description: 'A restricted endpoint reaches only public addresses and --portal-egress-allow, and no port of another protocol. An endpoint becomes restricted when a customer creates it, changes its url, headers or uid, or gives it an enabled script, an OAuth2 client or certificates. So does one that your PUT creates by id, or by uid once an endpoint of that customer has lost its uid, because it may be a deleted one that is written back. In a request, true restricts it. False has no effect beside a url; without one, a PATCH of a restricted endpoint gets 422.'}
       examples: [{uid: erp, url: https://your-app.com/hooks}]
     EndpointState:
       type: object
@@ -518,11 +569,11 @@ components:
     EndpointPatch:
       type: object
       allOf: [{$ref: EndpointState}]
-      description: The fields of an endpoint to change. All its fields together may take 64 KiB.
+      description: The fields of an endpoint to change. All its fields together may take 64 KiB. A secret that the endpoint does not have gets 422; change it with rotateEndpointSecret.
       properties:
         metadata: {$ref: Metadata}
         trustUrl: {$ref: TrustURL}
-        headers: {type: [object, 'null'], additionalProperties: {type: [string, 'null'], maxLength: 4096}, maxProperties: 4096, description: 'The headers to set, as with patchEndpointHeaders. Not in Svix.', examples: [{X-Tenant: '17'}]}
+        headers: {type: [object, 'null'], additionalProperties: {type: [string, 'null'], maxLength: 4096}, maxProperties: 4096, description: 'The headers to set, as with patchEndpointHeaders. With {} or null, all stay. Not in Svix.', examples: [{X-Tenant: '17'}]}
       examples: [{uid: erp, url: https://your-app.com/hooks, metadata: null}]
     EndpointUpdate:
       type: object
@@ -582,10 +633,16 @@ components:
         key: {$ref: Secret}
         gracePeriodSeconds: {type: [integer, 'null'], minimum: 0, maximum: 604800, default: 86400, description: How long the old secret still signs}
       examples: [{key: whsec_MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3, gracePeriodSeconds: 3600}]
-    EndpointHeaders: {x-go: endpoints.headersJSON, description: An endpoint's headers, examples: [{headers: {X-Tenant: '17'}, sensitive: [Authorization]}]}
+    EndpointHeaders:
+      x-go: endpoints.headersJSON
+      description: |-
+        An endpoint's headers. The values of Authorization, WWW-Authenticate, X-Api-Key and X-Auth-Token are hidden from every caller.
+
+        An application's token also does not see a header whose name contains auth, bearer, cookie, credential, jwt, key, pass, pwd, secret, session, signature or token. Without ViewEndpointSecret, it sees no value. It can remove a hidden header only by name, with PATCH.
+      examples: [{headers: {X-Tenant: '17'}, sensitive: [Authorization]}]
     HeadersIn:
       type: object
-      description: All headers of an endpoint
+      description: All headers of an endpoint. The value `***` keeps a stored header, and gets 422 if there is none. Without sensitive, hidden headers are removed with a warning.
       required: [headers]
       properties:
         headers: {type: object, additionalProperties: {type: string, maxLength: 4096}, maxProperties: 64, description: 'Headers for every attempt. An endpoint has at most 64, of 16 KiB together. Names that describe the connection, the body or the signature are refused.'}
@@ -600,7 +657,10 @@ components:
       examples: [{headers: {X-Tenant: '17', X-Old: null}, deleteHeaders: [Authorization]}]
     Filter:
       type: [object, 'null']
-      description: Conditions on id, topic, time, metadata and data, all of which must hold. It has at most 8 KiB, 16 levels and 128 conditions.
+      description: |-
+        Conditions on id, topic, time, metadata and data, all of which must hold. It has at most 8 KiB, 16 levels and 128 conditions.
+
+        Binary data, malformed JSON and JSON of more than 10,000 levels meet no condition on their content. `{"data":{"$exist":false}}` matches every payload that is not read as JSON. While a costly filter is undecided, the message is pending, and keeps its place at an ordered endpoint.
       examples: [{data: {total: {$gte: 1000}}}]
     EndpointFilter:
       type: object
@@ -635,7 +695,32 @@ components:
       examples: [{code: 'function handler(webhook) { return webhook; }', enabled: true, variables: {channel: '#billing'}, updatedAt: '2026-01-31T12:00:00Z', hidden: false}]
     TransformationPatch:
       type: object
-      description: Changes to a script. Omitted fields are unchanged.
+      description: |-
+        Changes to a script. Omitted fields are unchanged. docs/transformations.md describes scripts, which also follow these rules.
+
+        Bodies:
+
+        - JSON that is nested thousands of levels deep does not count as JSON.
+        - If a script reads a payload with a repeated field or invalid UTF-8, the parsed value is sent, so `{"a":1,"a":2}` becomes `{"a":2}`.
+        - If a script replaces a payload that is not JSON, even with `{}`, after looking for fields in it, the attempt has a warning.
+        - A script fails if it changes transformationsParams.rawPayload, or reads a transformationsParams of more than 64 KiB, not counting rawPayload.
+        - An inbox's body is decompressed from gzip or deflate and decoded from its charset, as are a form's percent-escapes. A new body is sent uncompressed in UTF-8, without the provider's Content-Encoding, Content-MD5, Digest and the like.
+
+        Numbers:
+
+        - A large integer keeps its digits through BigInt, btoa, encodeURIComponent, padStart and slice. It is rounded if the script appends digits to it, or parses it from a string.
+        - Comparing a large integer and a variable as strings gives false, and with === the attempt has a warning.
+        - In a string that the script builds, also with JSON.stringify, 1.10 becomes 1.1.
+        - 2.0 keeps its zeros only under its original field name, or where the script copies it directly, as in `kg: item.weight`. So does a value that the payload writes in two ways, such as 1.50 and 1.500.
+        - A BigInt in the returned payload fails the attempt.
+
+        Locales follow Node.js 26 with CLDR 48, except that hourCycle, and hour12 in Japanese, always follow the standard. formatRange and the other classes of Intl are undefined. Time zones have the rules that schedules use, or those of the operating system where scripts are not confined. What is unsupported gives a warning:
+
+        - Dates support dateStyle, timeStyle, the fields from weekday to fractionalSecondDigits, hour12, hourCycle, timeZone and timeZoneName. They do not support era, dayPeriod, other calendars and digits, generic or former names of time zones, hour and second without minute, or local times before 1939.
+        - Numbers support the styles decimal, percent and currency, the options for digits, signs and grouping, roundingMode, and notation in en-US. They do not support units, names of currencies, roundingIncrement or roundingPriority.
+        - Sorting supports Latin, Greek, Cyrillic, kana, Hangul, Chinese characters in ja and zh, numeric, sensitivity, caseFirst and ignorePunctuation. It does not support other characters such as emoji or ー in ja, collation, or the locales da, nb and fr-CA.
+
+        A URL object can be assigned to webhook.url. In the message of an exception, the values of variables with 8 bytes or more are masked. An imported script counts as written by a customer with ManageEndpoint but without ViewEndpointSecret, and `harepost servers move` keeps the author.
       properties:
         code: {type: [string, 'null'], maxLength: 51200, minLength: 10, description: JavaScript that defines handler(webhook). null removes it., examples: ['function handler(webhook) { return webhook; } // unchanged']}
         enabled: {$ref: Flag, description: Attempts run it.}
@@ -663,11 +748,11 @@ components:
       examples: [{url: https://your-app.com/hooks, method: POST, payload: '{"text":"paid"}', cancel: false, headers: {}, moved: false, logs: [], warnings: []}]
     TransformedRequest:
       x-go: messages.requestJSON
-      description: What a script has made of a request. It is withheld, expunged and dropped with the payload.
+      description: What a script has made of a request. It is withheld, expunged and dropped with the payload. A caller that cannot read the script or its variables also does not see the attempt's response and remoteIp, if the script has changed the URL, or has variables and has changed anything.
       examples: [{method: POST, url: https://your-app.com/hooks, headerNames: [], body: '{"text":"paid"}', bodyTruncated: true}]
     OAuthIn:
       type: object
-      description: An OAuth2 client. It replaces all earlier settings, including the secrets.
+      description: An OAuth2 client, with the rules of OAuthRequest under /v1. It replaces all earlier settings, including the secrets. A customer's CA does not verify a token server that you have set, unless that has the endpoint's origin.
       required: [tokenUrl, clientId]
       properties:
         tokenUrl: {type: string, maxLength: 8192, description: "The token server's URL, which is subject to SSRF protection"}
@@ -759,7 +844,12 @@ components:
       examples: [{enabled: true, header: Stripe-Signature, oldKeyExpiresAt: '2026-02-01T12:00:00Z'}]
     OrderIn:
       type: object
-      description: Whether an endpoint gets one message at a time
+      description: |-
+        Whether an endpoint gets one message at a time.
+
+        A replay of the blocking message comes after any older replayed messages, and the waiting messages follow once it has arrived. Setting onFailure to skip, or turning the order off, skips the blocking message. The waiting messages are also sent if retention or a purge deletes the blocking message, and they are kept beyond their own retention time.
+
+        A blocked endpoint is disabled like any failing one, unless its deliveries are paused. Disabling or deleting it fails the waiting messages, and a later replay sends them in order.
       required: [ordered]
       properties:
         ordered: {type: boolean, description: Messages that are accepted from now on go one at a time.}
@@ -852,7 +942,15 @@ components:
       examples: [{name: order.paid, description: An order was paid, archived: false, deprecated: false, schemas: null, featureFlag: null, featureFlags: null, groupName: null, createdAt: '2026-01-31T12:00:00Z', updatedAt: '2026-01-31T12:00:00Z'}]
     TypeImportIn:
       type: object
-      description: An OpenAPI document to import
+      description: |-
+        An OpenAPI document to import, with at most 5,000 webhooks, 256 levels and 1,000,000 values. YAML may have about 450,000 values, and about 45,000 within one pair of brackets. Each webhook's operation gives an event type these fields:
+
+        - name: the webhook's key, or operationId if the key is no valid name.
+        - description: description, or else summary.
+        - deprecated: deprecated.
+        - featureFlags: x-svix-feature-flags, or a single x-svix-feature-flag. Without either, an existing type keeps its flags.
+        - groupName: x-svix-group-name.
+        - schemas, version 1: the schema of the JSON request body, with its example and examples. Referenced schemas are copied into definitions.
       properties:
         spec: {type: [object, 'null'], description: The document. Its references must stay inside it., examples: [{webhooks: {}}]}
         specRaw: {type: [string, 'null'], description: 'The document as JSON or YAML text, instead of spec', examples: ['webhooks: {}']}
@@ -901,7 +999,7 @@ components:
         eventType: {$ref: Name, description: 'Its event type, which need not exist'}
         payload: {type: object, additionalProperties: true, description: 'The body of every attempt, delivered byte for byte. It is required unless data is given.'}
         data: {type: object, additionalProperties: true, examples: [{order: 1}], description: Another name for payload}
-        eventId: {$ref: OptionalName, description: 'Your own id for it, unique in the application. It must not start with msg_.'}
+        eventId: {$ref: OptionalName, description: 'Your own id for it, unique in the application. It must not start with msg_. If --max-data-bytes deletes the message early, the id stays in use for --idempotency-window.'}
         channels: {$ref: MessageChannels}
         tags: {$ref: MessageTags}
         deliverAt: {$ref: GivenTime, description: 'Delays the first attempts: at most 14 days ahead, and leaving 2 days or half of payloadRetentionPeriod'}
@@ -1025,13 +1123,13 @@ components:
       description: The test event to send
       required: [eventType]
       properties:
-        eventType: {$ref: Name, description: 'An event type, or svix.ping. The payload is the example that getEventType shows with with_example.'}
+        eventType: {$ref: Name, description: 'An event type, or svix.ping, whose payload is {"success":true}. The payload is the example that getEventType shows with with_example. Without an example in the schema, it is built from the properties, or is {"test":true}.'}
       examples: [{eventType: svix.ping}]
     Attempt:
       x-go: messages.attemptJSON
       description: One request to an endpoint, or the record that a message was not sent. The fields from attempt on are absent if they were not stored, or if a request has canceled the delivery.
       properties:
-        status: {enum: [0, 2, 4], description: "0: success. 2: fail. 4: canceled by the endpoint's script."}
+        status: {enum: [0, 2, 4], description: "0: success. 2: fail. 4: canceled by a person or by the endpoint's script."}
         statusText: {enum: [success, fail, canceled], description: The status as a word}
         warnings: {examples: [['the request lacks the header Authorization, because the script has chosen another origin']]}
       examples: [{id: atmpt_371bcYp4X4mq1XUsH5MbXDGinue, msgId: msg_371bcYp4X4mq1XUsH5MbXDGinue, endpointId: ep_371bcYp4X4mq1XUsH5MbXDGinue, timestamp: '2026-01-31T12:00:00Z', url: https://your-app.com/hooks, status: 0, statusText: success, triggerType: 0, responseStatusCode: 200, responseDurationMs: 41, requestResent: true, response: OK}]
@@ -1053,14 +1151,14 @@ components:
       properties:
         since: {type: string, format: date-time, description: Its start}
         until: {$ref: GivenTime, description: 'Its end: the time of the request by default, and at the latest'}
-        asOf: {$ref: GivenTime, description: The asOf of a dry run. Messages that it has not counted are not sent.}
+        asOf: {$ref: GivenTime, description: The asOf of a dry run. Messages that it has not counted are not sent. Those that have arrived since count as skipped. A repeat returns the same task.}
       examples: [{since: '2026-01-31T12:00:00Z', until: '2026-02-01T12:00:00Z', asOf: '2026-02-01T12:00:00.001Z'}]
     MissingReplay:
       type: object
       allOf: [{$ref: Period}]
-      description: The missed messages to send
+      description: The missed messages to send. Test events, examples and messages with a future deliverAt are left out.
       properties:
-        catchUp: {type: [boolean, 'null'], description: 'Select instead what was meant for the endpoint and has not arrived, because it was disabled or the last attempt has failed. This leaves out test events, and messages that were skipped or canceled on purpose.'}
+        catchUp: {type: [boolean, 'null'], description: 'Select instead what was meant for the endpoint and has not arrived, because it was disabled, the last attempt has failed, or a change of its subscription that was undone has canceled it. This leaves out test events, messages that were skipped or canceled on purpose, and those to which it did not subscribe when they were accepted.'}
       examples: [{since: '2026-01-31T12:00:00Z', catchUp: true}]
     BulkReplay:
       type: object
@@ -1069,7 +1167,7 @@ components:
       properties:
         eventTypes: {type: [array, 'null'], items: {$ref: SelectedType}, maxItems: 100, description: 'Only these event types, of at most 4,096 characters together'}
         channel: {type: [string, 'null'], pattern: '^[A-Za-z0-9._:+-]+$', maxLength: 256, description: Only messages with this channel, examples: [eu]}
-        status: {type: [integer, 'null'], enum: [0, 1, 2, 3, 4, null], description: Only messages with this status at the endpoint. None has 4.}
+        status: {type: [integer, 'null'], enum: [0, 1, 2, 3, 4, null], description: Only messages with this status at the endpoint. Messages that a person has canceled are replayed only with 4.}
         statusCodeClass: {type: [integer, 'null'], enum: [0, 100, 200, 300, 400, 500, null], description: Only messages whose last attempt got a status of this class; 0 for no response}
         tag: {type: [string, 'null'], pattern: '^[A-Za-z0-9._/\\#-]+$', maxLength: 128, description: Only messages with this tag}
       examples: [{since: '2026-01-31T12:00:00Z', eventTypes: [order.paid], status: 2, statusCodeClass: 500, tag: project_1}]
@@ -1265,7 +1363,7 @@ components:
       examples: [{data: [], iterator: null, prevIterator: null, done: true}]
     PortalAccessIn:
       type: [object, 'null']
-      description: The limits of an application's token
+      description: The limits of an application's token. The portal moves the token from the link's fragment, which browsers do not send, into the tab's sessionStorage. A new tab needs the link again, and so does a reload if that storage is blocked.
       properties:
         expiry: {type: [integer, 'null'], minimum: 3600, maximum: 604800, description: Seconds until the token expires; 28 days by default}
         capabilities: {type: [array, 'null'], items: {type: string, enum: $Capabilities}, maxItems: 12, description: 'What the token may do; everything by default. ViewBase is always included.'}

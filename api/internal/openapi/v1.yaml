@@ -18,6 +18,8 @@ info:
     The routes of /api/v1 for applications, endpoints, event types and messages are also served under /v1/fan-out, with these credentials. GET /api/v1/openapi.json describes them, and their errors.
 
     In a cluster, every node accepts every request and forwards it to the leader if necessary. X-Harepost-Node names the node that handled it. After a 503 with the error `outcome unknown`, the request may have been accepted. After any other 503, it was not.
+
+    With `Expect: 100-continue`, a wrong key, an unknown path or an oversized body is reported before the upload. A follower reports a wrong key only afterwards. Java 17's client hangs on an early refusal, so do not send that header from it.
 servers: [{url: /}]
 security: [{apiKey: []}]
 
@@ -29,8 +31,26 @@ tags:
   - {name: Schedules, description: Make a send at the times of a cron expression.}
   - {name: Credentials, description: Store the OAuth2 clients and client certificates that sends name.}
   - {name: Domains, description: Verify the domains that an account may send to.}
-  - {name: Keys and secrets, description: Manage an account's API keys and signing secrets.}
-  - {name: Sessions, description: 'Sign a browser in, as the web console does.'}
+  - name: Keys and secrets
+    description: |-
+      Manage an account's API keys and signing secrets.
+
+      A `send` key cannot use an endpoint's id as `flow_key`, because that could change the endpoint's limits. A `read` key gets inboxes without their URLs, and can poll, but not as a named consumer. A `support` key can also stop the jobs that replay deliveries or change their time, commit, move and delete consumers, and clear an inbox's refused requests. It can replay a send that blocks an ordering key, but cannot purge it. Only a `full` key can send test events.
+
+      `read` and `support` keys do not see the values of an endpoint's or a send's headers except Content-Type, the user and password in a URL, or the requests that scripts have produced. In a request that an inbox has received, they see `(hidden)` for each header whose name contains auth, token, secret, signature, hmac, api-key, apikey or password. That also holds when they poll, so a handler that needs such a header must use the poll token.
+
+      These keys see `***` in place of the secrets in a URL's path and query, also in errors, conditions and responses, but not in the base64 response inside a QStash callback. Their filters find the visible part, the masked form and a whole value, but no part of a hidden one. Their searches in payloads leave out callbacks. A masked path names the listed URL that is shown so.
+
+      A key without payload access is refused `include=payload`, and gets no responses of receivers. Under /api/v1 it gets `{"hidden":true}` for a payload and `HIDDEN` for a response. It cannot search payloads, poll, read a poll token, or see the samples of an inbox's refused requests.
+
+      After the server's clock has jumped forward, an expired key can work for up to an hour longer.
+  - name: Sessions
+    description: |-
+      Sign a browser in, as the web console does.
+
+      The cookie contains the key or token in encrypted form, so a session survives a restart and a failover, and ends when the key expires. The cookie is HttpOnly and SameSite=Strict, and Secure under https. No site can show the console in a frame.
+
+      Each node allows 10 failed sign-ins a minute from one IPv4 address or IPv6 /64. Behind a proxy that sets X-Forwarded-For, it allows 10 for each client and 100 in total.
   - {name: Accounts, description: Manage accounts. These routes use the admin token.}
   - {name: Operators, description: Monitor and back up the server.}
   - {name: Sources, description: Watch the outbox tables and streams that the server reads. These routes use the admin token.}
@@ -82,7 +102,7 @@ components:
       example: '3f9c0d51a7e2b846'
     X-Harepost-Warning:
       x-every-response: true
-      description: Present if the request asks for a dry run at a route that has none, and was carried out
+      description: A warning about a request that was carried out, if the response has no field for it
       schema: {type: string, maxLength: 2048}
       example: the application has moved to another server
     Retry-After: {required: true, description: Whole seconds to wait before retrying, schema: {type: integer, minimum: 1, maximum: 60}, example: 1}
@@ -145,7 +165,7 @@ components:
     PayloadContains:
       name: payload
       in: query
-      description: Text anywhere in the body or payload, whatever its case, charset and compression, the escapes of JSON or a form, and the white space between JSON's tokens. After the name of a JSON member, a number at the end of the text must be whole. It needs payload access. A redacted or erased body never matches.
+      description: Text anywhere in the body or payload, whatever its case, charset and compression, the escapes of JSON or a form, and the white space between JSON's tokens. After the name of a JSON member, a number at the end of the text must be whole. It needs payload access. A body that is redacted, erased or no longer kept never matches. A page stops after 8 MiB of bodies.
       schema: {type: string, maxLength: 256}
       example: '"currency":"XXX"'
     DestinationName:
@@ -200,7 +220,7 @@ components:
     OfKey:
       name: key_id
       in: query
-      description: Only what the API key with this id made, also after its revocation
+      description: Only what the API key with this id made, also after its revocation or a replay. No key is recorded for the admin token, an organization's JWT, a source or the server, nor for a message's replay to an endpoint that had no delivery of it.
       schema: {type: string, maxLength: 17}
       example: key_06k3v9d0g1h2j
     UpdatedSince: {name: updated_since, in: query, description: Last changed at or after this date, schema: {type: string, format: date-time}, example: '2026-06-10T00:00:00Z'}
@@ -261,7 +281,7 @@ components:
     OfAccount: {name: account_id, in: query, description: 'With the admin token, the account to act for', schema: {type: string, pattern: $AccountID}, example: acc_04t9qm2x7c3e0}
     QueueName: {x-after: queues, name: name, in: path, required: true, description: The queue's name, schema: {type: string, maxLength: 128}, example: imports}
     QueueAsOf: {name: as_of, in: query, description: 'The as_of of a dry run that cancels the queue''s deliveries. A queue with a pending delivery that it has not counted is kept, with 409.', schema: {type: string, format: date-time}, example: '2026-06-10T14:22:10.001Z'}
-    QueueCancel: {name: cancel, in: query, description: 'Pause the queue, and cancel its pending deliveries first. Sends to it get 503 meanwhile.', schema: {type: boolean}, example: true}
+    QueueCancel: {name: cancel, in: query, description: 'Pause the queue, and cancel its pending deliveries first. Sends to it get 503 meanwhile. If that job is canceled, the queue stays paused with its remaining deliveries.', schema: {type: boolean}, example: true}
     DestinationHost:
       x-after: destinations
       name: host
@@ -542,20 +562,23 @@ components:
     Status:
       type: string
       enum: [queued, retrying, delivered, rejected, dead_letter, canceled]
-      description: '`queued`: no attempt has finished yet. `retrying`: more attempts will follow. `delivered`: the target responded with 2xx, and ended its response if it streamed one. `rejected`: the target refused the delivery, which is now in the dead-letter queue. `dead_letter`: the delivery ran out of attempts or expired. `canceled`: the account canceled it.'
+      description: '`queued`: no attempt has finished yet. `retrying`: more attempts will follow. `delivered`: the target responded with 2xx, and ended its response if it streamed one. `rejected`: the target refused the delivery, which is now in the dead-letter queue. `dead_letter`: the delivery ran out of attempts or expired. `canceled`: the account canceled it, or its last attempt says why Harepost has. An attempt that was in flight runs to its end, so the target may still have got the request. Only a replay changes the last four statuses.'
       examples: [delivered]
     Policy:
       type: object
-      description: How a delivery is retried. All fields are optional. The defaults are the server's, which the account's default policy replaces.
+      description: |-
+        How a delivery is retried. All fields are optional. The defaults are the server's, which the account's default policy replaces. A `max_attempts` or `timeout_ms` that is named counts exactly, even if it equals the default. An attempt that a crash interrupts is repeated, and does not count.
+
+        With the defaults, a receiver that takes requests and hangs for two hours causes dead letters. The ten attempts in a queue, or with `on_failure` skip, last for four minutes on average.
       properties:
         max_attempts: {type: integer, description: 'Maximum number of attempts, 1 to 25; other values are clamped. A number counts exactly. Default: 25, of which a failure that may have done the work uses five: a timeout after sending, a 3xx, a broken stream, or any failure after 10 s. In a queue, with on_failure skip and for a schedule, the default is 5, not counting failed connections and a quick 429, 502, 503 or 504. With those, a schedule gets up to 25 until its next run, and the others get up to 10.'}
         backoff: {type: string, enum: [exponential, fixed], description: 'Whether the delay doubles with each attempt. Default: exponential.'}
         base_delay_ms: {type: integer, description: 'The first retry delay, 100 to 60000; other values are clamped. Default: 1000.'}
         max_delay_ms: {type: integer, description: 'The longest retry delay, 1000 to 43200000 (12 h); other values are clamped. Default: 3600000.'}
         jitter: {type: string, enum: [full, none], description: 'full: wait a random time up to the delay; none: wait exactly the delay. Default: full.'}
-        timeout_ms: {type: integer, description: "Time limit of each attempt, up to the end of the response headers or of a streamed 2xx, from 1000 to 30000, in a schedule to 900000, or to the server's --max-timeout; other values are clamped. Default: 30000, and 900000 once a 2xx streams; for a schedule 900000, or the time between its runs."}
-        respect_retry_after: {type: boolean, description: "Whether a target's Retry-After header replaces the delay. Default: true."}
-        retry_on: {type: array, description: '4xx statuses to retry instead of rejecting the delivery. 3xx, 408, 429 and 5xx are always retried. Default: none.', items: {type: integer, minimum: 300, maximum: 599}}
+        timeout_ms: {type: integer, description: "Time limit of each attempt, from the DNS lookup up to the end of the response headers or of a streamed 2xx, from 1000 to 30000, in a schedule to 900000, or to the server's --max-timeout; other values are clamped. Default: 30000, and 900000 once a 2xx streams; for a schedule 900000, or the time between its runs."}
+        respect_retry_after: {type: boolean, description: "Whether a target's Retry-After header, in seconds or as a date, replaces the delay, up to 12 hours and without jitter. From the fifth failure on, the longer of the two applies. A value that is zero, negative, past or unreadable is ignored, and the header makes no other 4xx retryable. false also turns off the pause of the URL after a 429 or 503. Default: true."}
+        retry_on: {type: array, description: '4xx statuses to retry instead of rejecting the delivery. 3xx, 408, 429 and 5xx are always retried. The list of a send replaces the whole list of the account. Default: none.', items: {type: integer, minimum: 300, maximum: 599}}
         attempts_source: {type: string, enum: [account, server], description: "server selects the server's default for max_attempts, unless another number stands beside it. A policy or a schedule that is read and written back thus stays as it is."}
         timeout_source: {type: string, enum: [account, server], description: "The same for timeout_ms."}
       examples: [{attempts_source: account, timeout_source: account, max_attempts: 10, backoff: exponential, base_delay_ms: 1000, max_delay_ms: 3600000, jitter: full, timeout_ms: 10000, respect_retry_after: true, retry_on: [409, 423]}]
@@ -566,17 +589,22 @@ components:
       examples: [{source: account, attempts_source: account, timeout_source: account, max_attempts: 15, backoff: exponential, base_delay_ms: 1000, max_delay_ms: 3600000, jitter: full, timeout_ms: 10000, respect_retry_after: true, retry_on: [409]}]
     Send:
       type: object
-      description: 'A request to deliver. Its fields, also those of nested objects, may be named in camel case, such as `idempotencyKey`. The server also reads a fractional or negative delay, a time as a Unix number, and a key as a whole number.'
+      description: |-
+        A request to deliver. A send that cannot be made as written is refused, and nothing is stored. That includes an unknown field, unless it is null or a serializer's mark such as `$type`. Fields, also those of nested objects, may be named in camel case, such as `idempotencyKey`. If both spellings are given, their values must be equal.
+
+        A time may be in RFC 3339, in another unambiguous notation with a zone, or a Unix number. A key may be a whole number other than 0. A delay or a timeout is rounded up to a whole millisecond. A negative `delay_ms` means no delay, except that a change and a schedule refuse it.
+
+        A delivery that was read with `include=payload` is a valid send, once each header's mask `***` is replaced with the real value.
       required: [target]
       properties:
-        target: {type: string, description: 'URL to deliver to: https unless the server allows http. Its host must be covered by a verified domain.', maxLength: 2048, format: uri}
+        target: {type: string, description: 'URL to deliver to: https unless the server allows http. Its host must be covered by a verified domain. It cannot have a fragment, or a user name unless the account is trusted. The path and the query are sent unchanged, except that forbidden characters such as `[` are percent-encoded.', maxLength: 2048, format: uri}
         method: {type: string, enum: $Methods, description: 'HTTP method of the request to the target. Default: POST.'}
-        headers: {type: object, additionalProperties: {type: string, maxLength: 16384}, maxProperties: 64, description: 'Headers to send to the target, at most 16 KiB in total. Hop-by-hop headers, credentials and names reserved by Harepost are removed.'}
-        body: {type: [string, object, array, number, boolean, 'null'], additionalProperties: true, description: 'A string is sent as its content. Any other JSON value is sent byte for byte. With GET, the body is ignored and listed in `warnings`. A POST, PUT or PATCH that has `payload`, `data` or `json` but no `body` gets 400.'}
+        headers: {type: object, additionalProperties: {type: string, maxLength: 16384}, maxProperties: 64, description: 'Headers to send to the target, at most 16 KiB in total. These are removed, and listed in `warnings`: Authorization and Cookie, unless the account is trusted; `X-Harepost-*`; Webhook-Id, Webhook-Timestamp and Webhook-Signature, if the send is signed; and Host, Content-Length, Connection, Keep-Alive, `Proxy-*`, TE, Trailer, Transfer-Encoding, Upgrade and Expect.'}
+        body: {type: [string, object, array, number, boolean, 'null'], additionalProperties: true, description: 'A string is sent as its content. Any other JSON value is sent byte for byte, and is never converted to a form. Such a value, and a string that holds a JSON object or array, is application/json unless `headers` has a Content-Type. With GET, the body is ignored and listed in `warnings`. A POST, PUT or PATCH that has `payload`, `data` or `json` but no `body` gets 400.'}
         body_encoding: {type: string, enum: [base64], description: 'Set to base64 if `body` is a base64 string of binary data. The target receives the decoded bytes. Default: no encoding.'}
         delivery: {$ref: Policy}
-        retry_delay: {type: string, description: 'An expression for the milliseconds before a retry, such as `min(1000 * pow(2, retried), 60000)`. It replaces the backoff and jitter of `delivery`.', minLength: 1, maxLength: 256, examples: ['1000 * pow(2, retried)']}
-        idempotency_key: {type: string, description: "Within 24 h, a send with the same key, target, method and body returns the first send's queue_id. With another body it makes a second delivery, which `warnings` reports if the key is among the server's last 25,000. The key is forwarded as X-Harepost-Idempotency-Key. Use printable characters without leading or trailing spaces. An empty key is ignored and listed in `warnings`.", maxLength: 255}
+        retry_delay: {type: string, description: 'An expression for the milliseconds before a retry, such as `min(1000 * pow(2, retried), 60000)`. It replaces the backoff and jitter of `delivery`. `retried` is 0 for the first retry. It may contain numbers, `+ - * /`, parentheses, and the functions pow, sqrt, abs, exp, floor, ceil, round, min and max. A negative result means no delay. An undefined result, or one above a day, means one day.', minLength: 1, maxLength: 256, examples: ['1000 * pow(2, retried)']}
+        idempotency_key: {type: string, description: "Within 24 h, a send with the same key, target, method and body returns the first send's queue_id, also if it is concurrent or follows a restart. The key is forgotten sooner if that delivery is deleted. With another body it makes a second delivery, which `warnings` reports if the key is among the server's last 25,000. The key is forwarded as X-Harepost-Idempotency-Key. Use printable characters without leading or trailing spaces. An empty key is ignored and listed in `warnings`.", maxLength: 255}
         credential: {type: string, pattern: $ShortName, description: The stored credential with which the requests are made. It must allow the origin of the target., examples: [erp]}
         traceparent: {type: string, maxLength: 512, description: "The W3C trace context to continue if the server traces, instead of the request's header traceparent. An invalid value is ignored, with a warning.", examples: ['00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01']}
         queue: {type: string, description: 'The named queue in which the delivery takes its turn. It is created on first use, and excludes ordering_key.', maxLength: 128, pattern: '^[0-9A-Za-z_.-]+$', examples: [imports]}
@@ -589,8 +617,8 @@ components:
         labels: {type: array, maxItems: 8, items: {type: string, minLength: 1, maxLength: 64}, description: Labels for filtering. Use printable characters without leading or trailing spaces.}
         delay_ms: {type: integer, minimum: 0, maximum: 31536000000, description: Minimum delay before the first attempt.}
         not_before: {type: string, format: date-time, description: 'Earliest time of the first attempt, at most a year ahead. The later of delay_ms and not_before applies.'}
-        expires_at: {type: string, format: date-time, description: 'After this time, the delivery moves to the dead-letter queue instead of being attempted.'}
-        flow_key: {type: string, minLength: 1, maxLength: 255, description: 'Sends with the same flow key form one destination and share its limits, even with different targets. Use printable characters without leading or trailing spaces.'}
+        expires_at: {type: string, format: date-time, description: 'After this time, the delivery moves to the dead-letter queue instead of being attempted. That happens when its next attempt is due, or immediately after a failure whose retry would come too late. The error then names the error of the last attempt.'}
+        flow_key: {type: string, minLength: 1, maxLength: 255, description: 'Sends with the same flow key form one destination and share its limits, even with different targets. Above 10,000 flows, an account forgets the limits that sends have given to idle flows, but no pause and no limit of an operator. If all are in use, a send with limits for a new flow gets 400. Use printable characters without leading or trailing spaces.'}
         rate: {type: number, minimum: 0.001, maximum: 100000, description: 'Maximum attempts started per second in the flow. Requires flow_key. The value of the latest send applies, unless an operator has set a rate.'}
         parallelism: {type: integer, minimum: 1, maximum: 10000, description: Maximum concurrent attempts in the flow. The same rules apply as for rate.}
         quota:
@@ -607,7 +635,14 @@ components:
         - {target: https://your-app.com/webhook, headers: {Content-Type: image/png}, body: iVBORw0KGgo=, body_encoding: base64}
     Callback:
       type: object
-      description: Where and how an attempt is reported. Each report is a signed delivery whose body is a CallbackBody. `callback` reports the end of a delivery, and `failure_callback` its end as rejected or dead_letter. A cancellation is not reported.
+      description: |-
+        Where and how an attempt is reported. Each report is a delivery whose body is a CallbackBody, signed with the account's secret. `callback` reports the end of a delivery, and `failure_callback` its end as rejected or dead_letter. A cancellation is not reported, and neither is an attempt that was running then.
+
+        A report is stored together with its result, so a crash neither loses it nor creates a second one. It starts from the account's default policy, and does not wait for the ordering key, queue or flow of the send. It can overtake the report of an earlier attempt, so compare their `attempt`.
+
+        A replay is reported too, but `failure_callback` hears nothing of a successful one. If the report of the earlier failure has not arrived when the replay has a result, that report is canceled.
+
+        A report's headers and body are encrypted and hidden like the payload of a send. Purging a delivery does not delete its reports, which the filter `callback_of` selects.
       required: [target]
       properties:
         target: {type: string, maxLength: 2048, format: uri, description: "URL of the callback, under the same rules as a send's target"}
@@ -650,7 +685,14 @@ components:
       examples: [{type: delivery.retrying, queue_id: hr_06k3v9d0g1h2j3k4m5n6p7q8r8, status: retrying, target: https://your-app.com/render, method: POST, created_at: '2026-06-10T14:22:10Z', idempotency_key: job_7, labels: [videos], metadata: {job: 7}, queue: renders, schedule_id: nightly, attempt: 1, max_attempts: 5, outcome: failed, error: 'http_status: 503 Service Unavailable', latency_ms: 84, ended_at: '2026-06-10T14:22:11Z', next_attempt_at: '2026-06-10T14:22:12Z', response: {status: 503, headers: {}, body: busy, body_truncated: false}}]
     CallbackResponse:
       type: object
-      description: The response to a reported attempt; absent if there was none, or if a streamed 2xx was cut off.
+      description: |-
+        The response to a reported attempt; absent if there was none, or if a streamed 2xx was cut off. `body_truncated` is true in these cases:
+
+        - The body is larger than 1 MiB, the connection broke, or the body had not arrived by the attempt's timeout. A 2xx with Content-Length still counts as delivered.
+        - The body is larger than 16 KiB, and the server is still short of memory for payloads after ten seconds.
+        - The disk is full, or the data has reached --max-data-bytes. The report then has only 1 KiB of the body, and the header Content-Type. Storage below 256 MiB can shorten a large report too.
+
+        If a key without payload access has created the send or its schedule, the response has only the status, and `/v1` warns of that when it accepts the send. If the send uses a stored credential, the report's `error` has only its code. This holds in every API, and also after a replay or the key's revocation.
       required: [status, headers, body, body_truncated]
       properties:
         status: {type: integer, minimum: 1, maximum: 999, description: HTTP status}
@@ -705,7 +747,10 @@ components:
       examples: [{dns_ms: 1.2, connect_ms: 10.1, tls_ms: 22.5, first_byte_ms: 50.2, reused: false, resumed: false, resent: false}]
     Attempt:
       x-go: view.Attempt
-      description: One delivery attempt.
+      description: |-
+        One delivery attempt. Cookies and credentials in a response's headers are not stored.
+
+        A 2xx without Content-Length is a stream, which is read to its end for a send, a schedule, a QStash message and the handler of an inbox. Until then, the attempt counts as running for parallelism, queues and ordering keys. For every other response the status decides, even if the headers are malformed or the body is too short. That includes the responses of customers' endpoints, and an HTTP/1.1 response with neither chunks nor `Connection: close`. Such a body is read for at most one second and 64 KiB, unless a callback needs it.
       properties:
         error: {pattern: '^(timeout|connection_refused|connection_reset|dns_failure|tls_failure|address_blocked|invalid_response|http_status|oauth_failure|credential_error|script_error|expired|canceled): '}
       examples:
@@ -870,7 +915,14 @@ components:
       examples: [{domain: your-app.com, status: pending, record: {type: TXT, name: '_harepost-challenge.your-app.com', value: harepost-verify=01h5c2r8t4w6y0a3e7g9jkmnpr}, created_at: '2026-06-10T14:22:10Z', verified_at: null}]
     ScheduleRequest:
       type: object
-      description: The settings of a schedule. POST and PUT require cron and send. The send cannot have idempotency_key, not_before or expires_at, and its delay_ms counts from each planned time.
+      description: |-
+        The settings of a schedule. POST and PUT require cron and send. The send cannot have idempotency_key, not_before or expires_at, and its delay_ms counts from each planned time. It keeps the retry policy that applied when it was stored. `send_change` cannot have delay_ms, not_before, expires_at or replay.
+
+        A schedule can be read, edited and written back, also under another id. It keeps the body and the headers that were not shown or were masked. If the target gets another scheme, host or port, such headers cause a refusal: read the schedule with `include=payload`, and replace each mask `***`. A new send needs `sign` if the old one was signed. It cannot replace a send from `/v2`: use `send_change`, or delete the schedule first.
+
+        In the day of the month, `L` is the last day, `L-3` is three days before it, `LW` is the last weekday, and `15W` is the weekday nearest the 15th in the same month. In the day of the week, `MON#1` is the month's first Monday, and `FRIL` is its last Friday. A range may wrap, as in `22-2`. Names may be written in full and in any case. The zone `UTC+2` is always two hours ahead of UTC.
+
+        An expression that would never run is refused. One that probably does not mean what is intended is stored with a warning: `*/45 * * * *` runs at the minutes 0 and 45, and `0 9 31 * *` skips the months without a 31st.
       properties:
         description: {type: string, maxLength: 255, description: Your own text. It is not encrypted.}
         cron: {type: string, maxLength: 512, description: 'Five fields (minute, hour, day of month, month, day of week), or a macro such as @daily. CRON_TZ=ZONE may precede them. L, W, # and the forms of Quartz, Spring and EventBridge are read too.'}
@@ -901,7 +953,10 @@ components:
     ScheduleCounts: {x-go: native.runCountsJSON, description: The numbers of a schedule's runs since its creation., examples: [{made: 9, skipped: 0, missed: 0}]}
     ScheduleRun:
       x-go: native.runJSON
-      description: A run that was made, or consecutive ones that were not.
+      description: |-
+        A run that was made, or consecutive ones that were not. A run is missed if a later one is due before it can be made. It is also missed if it would exceed the account's limit of flows or queues, or if its QStash URL group was deleted. A run whose domain is not verified any more, or whose address is blocked, becomes a dead letter. A schedule whose run waits can still be paused or deleted.
+
+        If the system clock jumps forward, the latest run that it has jumped over is made immediately, even if the clock is wrong. If the clock goes back, none of the last ten runs is repeated. After a step back of over 15 minutes, schedules continue from the corrected time, and make the runs that a jump forward had missed.
       examples: [{planned_at: '2026-06-10T01:00:00Z', planned_local: '2026-06-10T03:00:00+02:00', outcome: made, count: 1, manual: false, queue_id: hr_06h0nb0n4r000ey7c6ak1gjkk8, status: delivered}]
     ScheduleTime: {x-go: native.localTimeJSON, description: A planned time., examples: [{at: '2026-06-11T01:00:00Z', local: '2026-06-11T03:00:00+02:00'}]}
     SchedulePreview:
@@ -1110,7 +1165,8 @@ components:
       examples: [4]
     Queue:
       x-go: native.queueJSON
-      description: A named queue, whose deliveries take their turns in the order of acceptance.
+      description: |-
+        A named queue, whose deliveries take their turns in the order of acceptance. A delivery keeps its turn through its delay and its retries, but not for its callbacks. The limits of its destination apply too. Cancellations, replays and crashes have the same effects as with an ordering key. A pause lets running attempts finish.
       properties: {warnings: {$ref: Warnings}}
       examples: [{name: imports, parallelism: 4, paused: false, lag: 1250, active: 4, created_at: '2026-06-10T14:22:10Z', key_id: key_06k3v9d0g1h2j, updated_at: '2026-06-10T14:30:00Z'}]
     CredentialRequest:
@@ -1122,7 +1178,7 @@ components:
         oauth: {$ref: OAuthRequest}
         mtls:
           type: object
-          description: A client certificate, the receiver's CAs, or both
+          description: A client certificate, the receiver's CAs, or both. Credentials never share connections or TLS sessions. A receiver may request the certificate by renegotiation, as IIS does. Of several CAs, only the one that expires last causes a warning.
           properties:
             identity: {type: string, maxLength: 32768, description: 'PEM: the private key, its certificate and any intermediates, in any order. The key is never returned.'}
             ca: {type: string, maxLength: 32768, description: "PEM: the CAs that the receiver's certificate must come from, in place of the server's"}
@@ -1130,7 +1186,7 @@ components:
       examples: [{origins: [https://api.your-app.com], oauth: {token_url: https://login.your-app.com/token, client_id: webhooks, grant_type: client_credentials, auth_method: client_secret_basic, scopes: [hooks.write], extra_params: {audience: https://api.your-app.com}, extra_headers: {}, client_secret: s3cret}, mtls: {identity: "-----BEGIN CERTIFICATE-----\nMIIB…\n-----END CERTIFICATE-----\n", ca: "-----BEGIN CERTIFICATE-----\nMIIB…\n-----END CERTIFICATE-----\n"}}]
     OAuthRequest:
       type: object
-      description: An OAuth2 client.
+      description: An OAuth2 client. A token without expires_in is renewed after an hour. A token request times out after ten seconds, and follows no redirect. It uses the credential's client certificate and CA if the token server is among the origins. After a failed token request, the next one waits five seconds; meanwhile attempts fail with oauth_failure, unless the previous token is still valid. Secrets are masked in the token server's errors, and an access token of 16 or more characters in a receiver's response.
       required: [token_url, client_id]
       properties:
         token_url: {type: string, maxLength: 8192, description: "The token server's URL, which is subject to SSRF protection"}
@@ -1221,7 +1277,7 @@ components:
       examples: [{data: [{account_id: acc_04t9qm2x7c3e0, credential: erp, customer: null, expires_at: '2026-06-30T00:00:00Z'}], total: 1}]
     SignatureFormatRequest:
       type: object
-      description: A signature format. It needs a preset or a header. The other fields replace those of the preset.
+      description: A signature format. It needs a preset or a header, which cannot be one of the standard signature. The other fields replace those of the preset. In a template, {id} is the webhook-id, {event_type} is empty for a send, and the three timestamps are the attempt's time in Unix seconds, Unix milliseconds and ISO 8601. base64url has no padding. A further header whose value is empty is left out.
       properties:
         preset: {type: string, enum: [stripe, github, shopify], description: The format of a well-known sender}
         header: {type: string, maxLength: 256, description: The header that carries the signature}
@@ -1278,7 +1334,8 @@ components:
       examples: [{data: [{destination: https://your-app.com:443, kind: host, pending: 12, in_flight: 1, limit: 1, parallelism: 20, rate: 100, pace: 12.5, paused: false, breaker: open, probe_at: '2026-06-10T14:22:40Z', retry_after_until: '2026-06-10T14:22:30Z', oldest_due_at: '2026-06-10T14:22:10Z', oldest_due_age_seconds: 4.25, success_ratio: 0.25, attempts_per_second: 0.5, p50_ms: 84, p99_ms: 912.5, failing_since: '2026-06-10T14:21:10Z', last_error: {code: http_status, http_status: 503, at: '2026-06-10T14:22:12Z'}, waiting_for: breaker, held_by: url}, {destination: flow:tenant-9, kind: flow, pending: 0, in_flight: 0, limit: null, parallelism: 5, rate: 20, pace: null, paused: true, breaker: closed, probe_at: null, retry_after_until: null, oldest_due_at: null, oldest_due_age_seconds: null, success_ratio: null, attempts_per_second: 0, p50_ms: null, p99_ms: null, failing_since: null, last_error: null, waiting_for: null, held_by: null}], next_cursor: null}]
     Destination:
       x-go: native.destinationJSON
-      description: The backlog, health and limits of a destination.
+      description: |-
+        The backlog, health and limits of a destination. An endpoint's destination is named `flow:` and the endpoint's id. For a dashboard or an alert, use `pending`, `in_flight`, `oldest_due_age_seconds`, `failing_since` and `success_ratio`. `pending` includes deliveries that are due later, and some of `in_flight`, so do not add the two. In `oldest_due_age_seconds`, deliveries in a queue or behind an ordering key count once they have waited for 30 seconds.
       properties:
         quota: {examples: [{limit: 1000, period_seconds: 86400, used: 12, period_started_at: '2026-06-10T14:22:10Z', period_ends_at: '2026-06-11T14:22:10Z'}]}
       examples: [{account_id: acc_04t9qm2x7c3e0, account_name: Acme, destination: https://your-app.com:443, kind: host, pending: 3, in_flight: 1, limit: 8, parallelism: null, rate: null, quota: {limit: 1000, period_seconds: 86400, used: 12, period_started_at: '2026-06-10T14:22:10Z', period_ends_at: '2026-06-11T14:22:10Z'}, pace: null, paused: false, breaker: closed, probe_at: null, retry_after_until: null, oldest_due_at: '2026-06-10T14:23:10Z', oldest_due_age_seconds: 0, success_ratio: 1, attempts_per_second: 12.5, p50_ms: 84, p99_ms: 120, failing_since: null, last_error: null, waiting_for: due, held_by: null, urls: {data: [{destination: https://your-app.com:443/hooks/42, kind: url, pending: 3, in_flight: 0, limit: 1, parallelism: null, rate: null, pace: null, paused: false, breaker: open, probe_at: '2026-06-10T14:23:20Z', retry_after_until: null, oldest_due_at: '2026-06-10T14:23:10Z', oldest_due_age_seconds: 2, success_ratio: 0, attempts_per_second: 0.5, p50_ms: 84, p99_ms: 120, failing_since: '2026-06-10T14:22:10Z', last_error: {code: http_status, http_status: 500, at: '2026-06-10T14:23:12Z'}, waiting_for: breaker, held_by: url}], more: 0}}]
@@ -1299,10 +1356,10 @@ components:
       description: Omitted fields are unchanged. null removes a limit and lets sends set it again.
       properties:
         rate: {type: [number, 'null'], minimum: 0.001, maximum: 100000, description: Maximum attempts started per second}
-        parallelism: {type: [integer, 'null'], minimum: 1, maximum: 10000, description: Maximum concurrent attempts}
+        parallelism: {type: [integer, 'null'], minimum: 1, maximum: 10000, description: 'Maximum concurrent attempts. Unlike the default limit, it counts every attempt, so payloads that hang can fill a low one.'}
         quota:
           type: [object, 'null']
-          description: Maximum attempts in each period. A change keeps the count of the present period.
+          description: Maximum attempts in each period. A change keeps the count of the present period. So do a crash and a failover, unless the period is one second.
           required: [limit, period_seconds]
           properties:
             limit: {type: integer, minimum: 1, maximum: 1000000000, description: Attempts in each period}
@@ -1350,7 +1407,7 @@ components:
       examples: [{signing_secret: whsec_T2YgYWxsIGJpcmRzLCBvbmx5IHRoZSBoYXJlIHBvc3Q=, previous_expire_at: '2026-06-11T14:22:10Z'}]
     Filter:
       type: object
-      description: Selects the deliveries that match all given fields; {} selects all. An unknown, null or empty field returns 400, so that a mistake cannot widen the filter.
+      description: Selects the deliveries that match all given fields; {} selects all. An unknown, null or empty field returns 400, so that a mistake cannot widen the filter. A period, a target or a cause that can match nothing gets a warning.
       properties:
         status: {type: string, enum: [queued, retrying, rejected, dead_letter], description: rejected or dead_letter for dead letters; queued or retrying for a cancellation.}
         target: {type: string, description: 'Prefix of the target URL, as it was sent', minLength: 1}
@@ -1360,7 +1417,7 @@ components:
           type: string
           minLength: 1
           maxLength: 256
-          description: Text anywhere in the body or payload, whatever its case, charset and compression, the escapes of JSON or a form, and the white space between JSON's tokens. After the name of a JSON member, a number at the end of the text must be whole. It needs payload access. A redacted or erased body never matches. In a job, a key without that access sees three asterisks.
+          description: Text anywhere in the body or payload, whatever its case, charset and compression, the escapes of JSON or a form, and the white space between JSON's tokens. After the name of a JSON member, a number at the end of the text must be whole. It needs payload access. A redacted or erased body never matches. In a job, a key without that access sees three asterisks. The audit trail has only the filter's name, and a job keeps the text, encrypted like a body, for as long as it is listed.
         destination: {type: string, minLength: 1, maxLength: 2400, description: 'Only deliveries of this destination: scheme://host:port, or flow: followed by the flow key. Either the scheme or a default port may be omitted.'}
         cause: {type: string, pattern: '^[a-z_]{1,64}$', description: 'Error code of the last attempt, such as timeout or http_status'}
         response_status: {type: string, pattern: '^([1-9][0-9]{0,2}|[1-9]xx|none)$', description: 'Response to the last attempt: a status such as 503, a class such as 5xx, or none if the attempt got no response'}
@@ -1402,7 +1459,19 @@ components:
       examples: [{task: endpoint.recover, task_id: qtask_371bg508G9MoZAc2k09mXb3uEwD, app_id: app_371bc3eSyvxDvEKfbE4Lxogo9K2, endpoint_id: ep_371bc3eSyvxDvEKfbE4Lxogo9K3, queued: false, throttled: false, error: null}]
     Change:
       type: object
-      description: What to change in a delivery. Omitted fields keep their values.
+      description: |-
+        What to change in a delivery. Omitted fields keep their values. The time and `replay` need the scope support. A delay also holds up the deliveries behind this one in its queue or with its ordering key.
+
+        If an attempt is running and then fails, the change applies to the retry. A new time becomes the time of the retry, which is immediate after a delay of 0, unless the response has Retry-After. After a change of the target, headers, policy or expiry, the delivery gets at least one more attempt unless it expires, even if its attempts are used up or the running one is rejected.
+
+        These restrictions apply:
+
+        - An attempt cannot move beyond `expires_at`, unless that changes too. A replayed delivery does not expire.
+        - A new backoff, delay or jitter removes the delivery's `retry_delay`. A QStash message cannot get these.
+        - A QStash message can get a timeout of up to 15 minutes only by its id. A change by filter allows only the timeouts of a send.
+        - A QStash message with redacted fields cannot move to another host. Neither can the callback of a QStash message with redacted fields, Authorization or Cookie.
+        - While the storage is full, a change cannot replay dead letters, or make a delivery more than 256 bytes larger.
+        - A delivery from before encryption was turned on cannot get new headers, because they would be stored unencrypted. Cancel it, and send it again.
       properties:
         delay_ms: {type: integer, minimum: 0, maximum: 31536000000, description: Delay from now until the next attempt; 0 runs the delivery now.}
         not_before: {type: string, format: date-time, description: 'Time of the next attempt, at most a year ahead; a past time runs the delivery now. The later of delay_ms and not_before applies.'}
@@ -1421,17 +1490,24 @@ components:
         - {replace_prefix: {from: https://old.your-app.com, to: https://your-app.com/hooks}, replay: true}
     Run:
       type: object
-      description: How to run a delivery. The body may be omitted.
+      description: |-
+        How to run a delivery. The body may be omitted. A delivery that is already due keeps its position among the waiting ones.
+
+        With `keep_retries`, even a status that would be final leaves the retries as they are, but `Webhook-Delivery: abort-message` ends a message. A delivery that is already due, or has had 100 such attempts, gets no additional one. Postponing the delivery before that attempt withdraws the attempt. If it is postponed during the attempt, a failure uses up a retry.
       properties:
         keep_retries: {type: boolean, description: 'Make an additional attempt now. If it fails, the planned retries keep their number and their times. Default: false.'}
       examples: [{keep_retries: true}]
     PrefixChange:
       x-go: native.prefixJSON
-      description: Replaces the beginning of a delivery's URL, and keeps the rest of its path and its query. Its callbacks follow if they have that beginning too. A job leaves other URLs alone.
+      description: |-
+        Replaces the beginning of a delivery's URL, and keeps the rest of its path and its query. A job leaves other URLs alone. Earlier attempts still show the old URL.
+
+        The delivery's callbacks follow if they have that beginning too, and their Authorization or Cookie is replaced or removed like the delivery's. If only a callback has the old beginning, it is still sent to the old URL: repeat the change once it has failed. For such a callback of a schedule, create the schedule again with the same id.
       examples: [{from: https://old.your-app.com, to: https://your-app.com/hooks}]
     BulkChange:
       type: object
-      description: A request to change deliveries by filter.
+      description: |-
+        A request to change deliveries by filter. For a time in the future, the command line and the console set no rate, so that the job reaches each delivery before its old time.
       required: [filter, change]
       properties:
         filter: {$ref: Filter}
@@ -1458,7 +1534,12 @@ components:
       examples: [{data: [{job_id: job_0f3k7n9s2v1m4, replay_id: job_0f3k7n9s2v1m4, kind: replay, status: running, matched: 40000, done: 1200, skipped: 0, remaining: 38800, rate_per_second: 500, filter: {host: your-app.com, until: '2026-06-10T14:22:10.001Z'}, created_at: '2026-06-10T14:22:10Z', updated_at: '2026-06-10T14:22:12Z'}]}]
     DryRun:
       x-go: [native.dryRunJSON, '*native.changeCountJSON']
-      description: The result of a dry run.
+      description: |-
+        The result of a dry run. A route that has no dry run refuses `dry_run`, and does nothing.
+
+        To affect only what was counted, repeat `as_of` in the real request: beside `filter`, or in the query of a purge. The console does that, and so does a command that asks for confirmation. With the same filter and change, the job's `matched` is this count, also after a restart. The job leaves alone a delivery that was accepted or has come to match since. It takes one that has gone from queued to retrying. It counts one as `skipped` that has ended, was replayed, or got a URL outside the filter.
+
+        A repeat of a request with `as_of` returns the same job, unless that was canceled. The server keeps an account's last 100 counts. For an older one, the job counts again, and `matched` lacks the deliveries that it would skip.
       properties:
         skip_reason: {examples: ['hr_06h0nb0n4r000ey7c6ak1gjkk8: a resend of it is due: wait for that attempt']}
         warnings: {$ref: Warnings}

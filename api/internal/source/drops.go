@@ -27,7 +27,9 @@ type mark struct {
 	Drops drops
 }
 
-// drops are the messages that a stream has dropped unread.
+// drops are the messages that a stream has dropped unread, also while the server was down. They miss
+// the deletion of a stream, and with a subject filter also max_msgs_per_subject and the purge of a work
+// queue. Servers that share a consumer can count too many after NATS has crashed.
 type drops struct {
 	Certain, Possible uint64
 	First, Last       time.Time // when they were noticed
@@ -109,7 +111,8 @@ func (d *drops) describe(stream string) (count int64, text string) {
 	return count, fmt.Sprintf("may have lost up to %s, which the stream %s has dropped before the source reached them", phrase.Plural(count, "message", "messages"), stream)
 }
 
-// waysToLose returns the settings with which a stream can lose unread messages, or "".
+// waysToLose returns the settings with which a stream can lose unread messages, or "". It leaves out a
+// single replica, and that NATS acknowledges before it syncs: every two minutes, or one in NATS 2.9.
 func waysToLose(s *jetstream.StreamConfig) string {
 	var ways []string
 	add := func(has bool, format string, args ...any) {

@@ -176,7 +176,8 @@ func (j *jetStream) open(ctx context.Context, in *intake) (reader, error) {
 	return c, nil
 }
 
-// The settings of a consumer that this package creates.
+// The settings of a consumer that this package creates. A shorter ack wait shortens the pause after a
+// crash, but it must stay well above the time of a write to the disk.
 const (
 	newMaxAckPending = 100 * maxPull    // a hundred servers can share it
 	newAckWait       = 10 * time.Second // how long a crash can stop it

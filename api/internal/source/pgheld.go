@@ -15,6 +15,10 @@ const maxHeldRows = 100_000
 
 // heldRows are the rows that another transaction has locked, and the later rows of their sequences.
 // Reads leave them out by their ids, since a slow transaction would commit behind a cursor.
+//
+// Three locks stop all reading instead, and the source fails until they end: one on the table, one on
+// an accepted row that a crash has left to delete, and one on any waiting row if the role has no
+// privilege or no policy for UPDATE.
 type heldRows struct {
 	sequences map[string]*heldSequence
 	count     int

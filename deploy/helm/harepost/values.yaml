@@ -1,5 +1,6 @@
 # The defaults run one server. docs/kubernetes.md has the steps.
 # An empty value means its default, but removes resources, podSecurityContext and securityContext.
+# Quote text that looks like a number or a boolean, as in tag: "1.10". A subchart reads nothing from global.
 
 # The name of the objects. Default: the release's name, with -harepost unless it contains that.
 # The claims are data-NAME-0 and so on, so a new name starts with empty volumes.
@@ -34,9 +35,10 @@ cluster:
   existingSecret: ""
 
 # A cluster's updater, which replaces an outdated pod only while all others are ready. It is one more
-# pod, with a Role for the cluster's pods.
+# pod, with a Role for the cluster's pods, so you need the permission to create Roles. The servers get
+# no token for the Kubernetes API.
 updater:
-  # Without it, Kubernetes restarts a pod even while another is down.
+  # Without it, Kubernetes restarts a pod even while another is down, so update only while all are ready.
   enabled: true
   # A whole name with a tag, of 0.4.0 or later. Default: the servers' image.
   image: ""
@@ -50,7 +52,7 @@ persistence:
   size: 20Gi
   # Default: the default class.
   storageClass: ""
-  # ReadWriteOnce for drivers without ReadWriteOncePod, and for Kubernetes below 1.32.
+  # ReadWriteOnce for drivers without ReadWriteOncePod, and for Kubernetes below 1.32, which can ignore fsGroup with it.
   accessMode: ReadWriteOncePod
   # The volume is mounted at /data.
   dataDir: /data/harepost
@@ -75,7 +77,10 @@ tls:
 #
 # It also replaces the chart's HAREPOST_LOG_FORMAT, HAREPOST_MAX_BODY_BYTES_IN_FLIGHT,
 # HAREPOST_PUBLIC_URL and HAREPOST_INBOX_URL. A variable, or a value such as tracing.endpoint, may
-# use another as $(NAME).
+# use another as $(NAME), such as http://$(NODE):4318 with this one. The server refuses a variable of
+# your own that begins with HAREPOST_.
+#
+#   NODE: {valueFrom: {fieldRef: {fieldPath: status.hostIP}}}
 env: {}
 # Such as [{secretRef: {name: harepost-settings}}]. The chart's variables and env take precedence.
 envFrom: []
@@ -174,7 +179,8 @@ monitoring:
     tlsConfig: {}
     relabelings: []
     metricRelabelings: []
-  # The alerts of deploy/prometheus/rules.yml, limited to this release.
+  # The alerts of deploy/prometheus/rules.yml, limited to this release. Their label job is the Service's
+  # name, and instance is NAMESPACE/POD.
   prometheusRule:
     enabled: false
     labels: {}
@@ -189,6 +195,7 @@ monitoring:
     annotations: {}
 
 # The server reads the memory limit, and divides it between itself and its script processes.
+# If you raise the memory request, raise the limit too.
 resources:
   requests: {cpu: 500m, memory: 512Mi}
   limits: {memory: 1Gi}

@@ -14,7 +14,9 @@ const (
 	// Tolerance is the largest step of the system clock that is followed immediately.
 	Tolerance = 10 * time.Second
 
-	// MaxDowntime is the longest gap between two runs that is not taken for a leap.
+	// MaxDowntime is the longest gap between two runs that is not taken for a leap. A clock that is earlier
+	// than the last run is always taken for one. A new leader also doubts a clock that differs by more
+	// than MaxDowntime from the previous leader's timestamps.
 	MaxDowntime = 15 * time.Minute
 
 	// maxLikelyDowntime is the longest gap that is more likely a stop than a wrong clock.

@@ -21,7 +21,7 @@ func TestCitedTestsExist(t *testing.T) {
 	declared := map[string]map[string]bool{} // by folder
 	for _, file := range []string{
 		"ARCHITECTURE.md", "CONTRIBUTING.md", "INVARIANTS.md",
-		"docs/contributing/checks.md", "docs/contributing/invariants.md", "docs/contributing/recipes.md",
+		"docs/contributing/checks.md", "docs/contributing/recipes.md",
 	} {
 		text := readText(t, root+"/"+file)
 		cited := map[string]bool{}

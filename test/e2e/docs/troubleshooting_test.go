@@ -12,15 +12,17 @@ import (
 	"testing"
 )
 
-// TestTroubleshootingQuotesExistingMessages checks that each message in the first column of
+// TestTroubleshootingQuotesExistingMessages checks that each entry in a column "message" of
 // troubleshooting.md is part of a string literal in the product. "..." matches any text.
 func TestTroubleshootingQuotesExistingMessages(t *testing.T) {
 	literals := productLiterals(t)
 	found := 0
+	inMessageTable := false
 	for line := range strings.Lines(readText(t, manual+"troubleshooting.md")) {
 		row, isRow := strings.CutPrefix(line, "| ")
 		cell, _, _ := strings.Cut(row, " |")
-		if !isRow || cell == "message" || cell == "---" {
+		inMessageTable = isRow && (inMessageTable || cell == "message")
+		if !inMessageTable || cell == "message" || cell == "---" {
 			continue
 		}
 		messages := codeSpans(cell)

@@ -80,7 +80,7 @@ stop_and_start() {
 }
 
 salvage() {
-	guest/page.sh docs/failures.md 'A damaged log' | sed -n '/^systemctl stop/,$p' | bash -e
+	guest/page.sh docs/troubleshooting.md 'A damaged log' | sed -n '/^systemctl stop/,$p' | bash -e
 	ready
 	has_first_webhook
 }
@@ -158,7 +158,7 @@ in_container() { docker compose exec -T harepost /harepost "$@"; }
 
 docker_section() {
 	stand_in_for_go
-	guest/page.sh docs/install.md Docker >steps
+	guest/page.sh docs/production.md Docker >steps
 	cd clone
 	env -u HAREPOST_ADMIN_TOKEN_FILE -u HAREPOST_ACCOUNT_ID bash -e ../steps
 

@@ -51,7 +51,7 @@ func Routes() []rest.Route {
 		{Method: "POST", Path: endpoint + "/send-test", Access: rest.CreateAttempts, Scope: web.Full, Handler: newTester().send, Flags: rest.ActsOnEndpoint, Doc: web.Doc{
 			ID: "sendTestEvent", Tag: "Messages", Summary: "Send a test event",
 			Description: "Creates a message for this endpoint alone, whatever its filters. An application may send 10 in a row, and then one every 6 " +
-				"seconds. A disabled endpoint gets 400 with generic_error. The response has no content in payload.",
+				"seconds, within the account's rate limit. A disabled endpoint gets 400 with generic_error. The response has no content in payload.",
 			Params: []string{"IdempotencyKey"}, In: "TestEvent", Out: web.Out(202, "Message", "The message"), Responses: []string{"StorageFull"},
 		}},
 		{Method: "POST", Path: message + "/endpoint/{endpoint}/resend", Access: rest.CreateAttempts, Scope: web.Support, Handler: resend, Doc: web.Doc{

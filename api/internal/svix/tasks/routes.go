@@ -17,8 +17,8 @@ func Routes() []rest.Route {
 	return []rest.Route{
 		{Method: "POST", Path: endpoint + "/recover", Access: rest.CreateAttempts, Scope: web.Support, Handler: recoverFailed, Flags: web.DryRun, Doc: web.Doc{
 			ID: "recoverMessages", Tag: "Tasks", Summary: "Replay failed messages",
-			Description: "Selects the messages that have a failed attempt in the period and have never arrived at the endpoint, except test events. The period may be 14 days " +
-				"long. A disabled endpoint gets 400 with endpoint_disabled.",
+			Description: "Selects the messages that have a failed attempt in the period and have never arrived at the endpoint, even if a retry is planned. Test events " +
+				"and canceled messages are left out. The period may be 14 days long. A disabled endpoint gets 400 with endpoint_disabled.",
 			Params: []string{"DryRun", "DryRunIterator", "IdempotencyKey"}, In: "Period",
 			Out: web.Out(200, "DryRun", "The count of a dry run").Or(202, "Recovery", "The task"), Responses: []string{"StorageFull"},
 		}},

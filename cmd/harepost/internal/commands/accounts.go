@@ -43,7 +43,9 @@ type accountsCreateCmd struct {
 
 // Help returns the text that kong shows below the usage line.
 func (c *accountsCreateCmd) Help() string {
-	return `No admin token is needed if the server runs with --dev or --open-signup.`
+	return `No admin token is needed if the server runs with --dev or --open-signup.
+
+If the name is in use, the exit status is 9, because that account's key cannot be shown again. With --open-signup, only a request with the admin token is refused for that reason.`
 }
 
 // ProvideSession returns a session that may lack the admin token.

@@ -34,7 +34,7 @@ func (c *BackupCmd) Help() string {
 
 The server can make backups by itself: see --backup-to in "harepost serve --help backups". With --now it makes one there immediately, and continues if this command is interrupted. A script of your own does not need the admin token: set HAREPOST_ADMIN_TOKEN to a token from "harepost operator-tokens create --scope backup".
 
---timeout limits the wait for the backup to start, not the transfer.
+Only one backup runs at a time. It first removes erased data from the disk, which can take minutes, and needs a file system with hard links. In a cluster, --url may name a ready follower, whose backup may lack the latest changes. --timeout limits the wait for the backup to start, not the transfer.
 
 Protect a backup as you protect the data directory. If the server uses --encryption-key-file, the backup is encrypted too and does not contain the key file. Keep that file in a separate, safe place.`
 }

@@ -26,7 +26,9 @@ type deliveriesExportCmd struct {
 func (c *deliveriesExportCmd) Help() string {
 	return `Writes one JSON object per line to the standard output, in the order of acceptance. Periods that meet miss no delivery and share none. A delivery that ends again after a replay appears again, in that later period.
 
-If retention or --max-data-bytes has deleted a part of the period after --ended-since or --since, the command writes the rest, and fails. If the export is cut off, it fails too, and prints how to continue.`
+If retention or --max-data-bytes has deleted a part of the period after --ended-since or --since, the command writes the rest, and fails. Close to the time of deleted deliveries, it may fail although none is missing. It does not report purged dead letters, nor what a release before 0.12.0 has deleted. If the export is cut off, it fails too, and prints how to continue.
+
+It works through any node of a cluster, and a slow reader holds no space on the server's disk.`
 }
 
 // Run writes the export.

@@ -33,7 +33,7 @@ type FindCmd struct {
 func (c *FindCmd) Help() string {
 	return `Case does not matter, and a name or URL may be partial. Exact matches come first. Without a match, it lists where it has looked and where it could not, and the exit status is 8.
 
-Keys, labels and trace ids are searched if nothing else matches exactly, or with --kind delivery. The refused and waiting requests of sources need an operator's token.
+Keys, labels and trace ids are searched if nothing else matches exactly, or with --kind delivery. A send's idempotency key is found however old the send is, if you write it in its own case. A part of a send's URL must have a slash. The refused and waiting requests of sources need an operator's token.
 
 Example: harepost find acme ord_123`
 }

@@ -20,7 +20,7 @@ type ScrubCmd struct {
 func (c *ScrubCmd) Help() string {
 	return `Expunged, expired and deleted data is unreadable immediately, and leaves the disk within 24 hours. This command removes it now, on every node, and waits until that is done. It deletes nothing that can still be read. Sends and deliveries continue.
 
-It fails if a node is down or cannot finish. Earlier backups keep their data.`
+It fails if a node is down, has too little free space or a damaged state file, or is still transferring a backup or snapshot, and if the cluster has no leader. It waits for a running "messages expunge-all", as backups do. Earlier backups keep their data.`
 }
 
 // Run scrubs, and prints each node's result.

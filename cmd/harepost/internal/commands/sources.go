@@ -27,6 +27,28 @@ type outboxSQLCmd struct {
 	Role  string `name:"role" placeholder:"ROLE" help:"Also grant this role the rights that the server needs."`
 }
 
+// Help returns the text that kong shows below the usage line.
+func (c *outboxSQLCmd) Help() string {
+	return `With --table, give the same name as the parameter table of the server's --source. A schema must already exist, and --role is granted USAGE on it.
+
+If an ORM or a migration tool creates the table, apply this SQL too. It leaves the table in place, and adds two indexes, without which every query scans past all refused rows. You can insert through Prisma or GORM with the defaults of the optional fields. If a column is missing or has the wrong type, "harepost sources list" shows the SQL that fixes it.
+
+The server queries an idle table ten times a second (the parameter poll), and a table in use ten times as often. That costs up to a tenth of a core, both at the server and at PostgreSQL; "harepost bench outbox" measures the rate and the latency. After a large backlog, the table keeps its size until a vacuum, and its indexes until a REINDEX.
+
+The server's --source can be your own program's database URL, with the parameter account added:
+
+    - libpq's parameters, and variables such as PGPASSWORD, apply. But
+      verify-ca without sslrootcert also checks the host name.
+    - Of several hosts, the writable one is read. If two are writable, the
+      source fails, unless target_session_attrs=any chooses the first.
+    - schema or currentSchema names the schema, unless table has one.
+    - ssl, requiressl and sslaccept=strict (verify-full) become an sslmode.
+      Of two modes, the stricter counts.
+    - Settings of other clients and pools, such as pgbouncer, are ignored.
+    - gssencmode=require, sslcrl, requirepeer and sslidentity are refused.
+    - Any other parameter becomes a setting of the session.`
+}
+
 // Run prints the SQL.
 func (c *outboxSQLCmd) Run(sh *terminal.Shell) error {
 	text, err := outbox.SQL(c.Table, c.Role)

@@ -22,7 +22,7 @@ import (
 type StatusCmd struct {
 	remote.AccountFlags `embed:""`
 	serversFlag         `embed:""`
-	Kind                string `name:"kind" placeholder:"KIND" help:"List all conditions of this kind, such as endpoint_failing, and only the totals of the others."`
+	Kind                string `name:"kind" placeholder:"KIND" help:"List up to 1000 conditions of this kind, such as endpoint_failing, and only the totals of the others."`
 	Strict              bool   `name:"strict" help:"Exit with status 1 for warnings too, and for a pause, a suspended account or a backlog at a configured limit."`
 }
 
@@ -33,6 +33,10 @@ func (c *StatusCmd) Help() string {
 An error is the server's own trouble, such as a full disk or an unreachable node. A warning is the company's, such as a failing schedule or a dead letter of a send, or something that will need attention, such as a key that expires. A notice is a person's choice, such as a pause or no backups. Pauses, suspensions and a backlog at a configured limit count as warnings for --strict and in the findings of --json; other notices never do.
 
 Customers' trouble, such as a dead endpoint, is only summed up. It becomes a warning when over a fifth of the endpoints in use, and at least 20, are failing.
+
+The command adds its own checks. A server that is not ready is an error. It warns if the server's clock differs from this machine's by over a minute, if your key or token expires within 14 days, or if it cannot list the conditions.
+
+The rows "last backup" and "restored" show the time up to which the continuous backup, or the restored data, reaches. "not checked" names what your credentials, a proxy or the server's version hide.
 
 Exit status: 0 if there is no error, 1 if there is one, 5 if the server does not respond, 10 if it refuses a key or token. With --servers, it is the highest status of all.`
 }

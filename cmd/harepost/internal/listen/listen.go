@@ -52,6 +52,10 @@ Examples:
     harepost listen --fail 0.3 --retry-after 5
     harepost listen --secret whsec_... --forward http://127.0.0.1:3000/webhook
 
+Requests to --forward-to have no timeout, follow no redirects, and use no proxy. While the handler or the server is down, or a proxy responds with 502, 503 or 504, the command waits. After any other error, it makes three attempts in all, and then skips the message. A message that is scheduled for later is forwarded immediately.
+
+A portal's token needs the capabilities ViewBase, ManageEndpoint, ViewEndpointSecret and CreateAttempts, which it has by default. A polling endpoint's token, from "harepost consumers token --auto-config", gets only that endpoint's messages.
+
 Requests with a simulated failure are not forwarded.
 
 With --secret, exits with status 1 if any request had a missing or invalid signature, so "harepost listen --count 1 --secret ..." works as a test.`

@@ -25,13 +25,13 @@ import (
 // relayFlags holds the flags with which the command reads a server's messages.
 type relayFlags struct {
 	App         string           `name:"app" names:"application" placeholder:"APP" help:"Forward the messages of the application with this id, uid or name."`
-	Inbox       string           `name:"inbox" placeholder:"NAME" help:"Forward the requests that this inbox receives."`
+	Inbox       string           `name:"inbox" placeholder:"NAME" help:"Forward the requests that this inbox receives. Those that it has verified are signed in the provider's format; for Discord and SendGrid, the command prints a public key."`
 	Token       string           `name:"token" placeholder:"TOKEN" help:"Instead of an API key and --app: a portal's link or token, or a polling endpoint's auto_v1_ token. Prefer the environment variable: other users can see command lines."`
 	ForwardTo   string           `name:"forward-to" placeholder:"URL" help:"Where to post each message: localhost:3000/hook, a port such as 3000, or a whole URL."`
 	SkipVerify  bool             `name:"skip-verify" help:"Accept any certificate of --forward-to, such as a self-signed one."`
-	Events      []string         `name:"events" sep:"," placeholder:"TYPE" help:"Forward only these event types, and skip the others. For an inbox, pull_request includes pull_request.opened."`
-	Since       flagvalue.Moment `name:"since" placeholder:"TIME" help:"Go back to this time, such as 1h or 2026-06-10T14:30:00Z. Older messages that wait are not skipped."`
-	Consumer    string           `name:"consumer" placeholder:"NAME" help:"The name under which the server keeps the position. Default: your user name, and a hash of your host name."`
+	Events      []string         `name:"events" sep:"," placeholder:"TYPE" help:"Forward only these event types, and skip the others, also for later runs. Names must match exactly, but for an inbox, pull_request includes pull_request.opened."`
+	Since       flagvalue.Moment `name:"since" placeholder:"TIME" help:"Go back to this time, such as 1h or 2026-06-10T14:30:00Z. Older messages that wait are not skipped. Up to 10,000 messages may be from before anyone's first run; after Ctrl-C, those are not resumed."`
+	Consumer    string           `name:"consumer" placeholder:"NAME" help:"The name under which the server keeps the position. Two runs at once need different names. At 100 consumers, a new one replaces one that has been idle for a week. Default: your user name, and a hash of your host name."`
 	PrintSecret bool             `name:"print-secret" help:"Print only the signing secret, and exit. Messages are kept for the consumer from then on."`
 	Replay      string           `name:"replay" placeholder:"MSG" help:"Post the message with this id once, and exit. The position stays."`
 

@@ -43,7 +43,7 @@ type ClusterDetachCmd struct {
 
 // Help returns the text that kong shows below the usage line.
 func (c *ClusterDetachCmd) Help() string {
-	return `Remove the other nodes first with "harepost cluster remove". All data is kept. Afterwards, start the server without cluster flags.`
+	return `Remove the other nodes first with "harepost cluster remove". All data is kept. Afterwards, start the server without any cluster flag or variable, including HAREPOST_JOIN_TOKEN.`
 }
 
 // A DetachReport is the output of detach --json.

@@ -37,9 +37,21 @@ type RestoreCmd struct {
 func (c *RestoreCmd) Help() string {
 	return `The data appears in DIR only after the whole backup has been unpacked, verified and synced to disk. Until then it is staged in DIR/.restoring if DIR exists, or else in DIR.restoring. If a restore is interrupted, run it again; a server does not start on an incomplete restore.
 
-A bucket is read with the credentials, region and endpoint of the AWS_ variables. If it has the backups of several stores, or a fork in their history, restore lists the choices and asks you to name one. If a part of the continuous backup is missing or damaged, restore fails, and prints the --at that restores the data up to that gap.
+If a target has the backups of several stores, or a fork in their history, restore lists the choices and asks you to name one. If a part of the continuous backup is missing or damaged, restore fails, and prints the --at that restores the data up to that gap. With --copy, or if only the last, unconfirmed part is damaged, it restores up to the gap and warns; --json has that as restored.gap. After a crash, it cannot notice that the last ten seconds are missing. A failing bucket is retried for ten minutes.
 
-Run restore as the server's user, or as root if DIR exists and belongs to that user. Then run "harepost serve --data-dir DIR", with the original --encryption-key-file if there was one. Deliveries that are pending in the restored data are sent again. For a drill or a search beside the running original, use --copy.`
+Run restore as the server's user, or as root if DIR exists and belongs to that user. Then run "harepost serve --data-dir DIR", with the original --encryption-key-file if there was one. Deliveries that are pending in the restored data are sent again. For a drill or a search beside the running original, use --copy. The statistics start empty.
+
+Like the server, restore takes a bucket's settings from the first source that exists:
+
+    credentials  AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_SESSION_TOKEN;
+                 AWS_PROFILE in AWS_SHARED_CREDENTIALS_FILE or
+                 ~/.aws/credentials, which is reread; the machine's IAM role
+    endpoint     ?endpoint=URL; AWS_ENDPOINT_URL_S3; AWS_ENDPOINT_URL
+    region       ?region=NAME; AWS_REGION; AWS_DEFAULT_REGION; the service
+    addressing   ?addressing=virtual or path; virtual for Amazon, Google,
+                 Alibaba and Tencent, and path for others
+    encryption   ?sse=AES256, or ?sse=aws:kms with &sse-kms-key-id=ID
+    CA, proxy    AWS_CA_BUNDLE, HTTPS_PROXY; no --egress- flag applies`
 }
 
 // Run creates a data directory from the backup.

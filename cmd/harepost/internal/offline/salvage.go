@@ -29,6 +29,8 @@ type SalvageCmd struct {
 func (c *SalvageCmd) Help() string {
 	return `Copies the state and applies every log entry that is still readable, before and after the damage. Prints which entries are lost and when they were written. It needs no encryption key, and does not repair damaged state files.
 
+If a log file has lost its end, only the time before the gap is known. After a crash, a loss can go unnoticed if the last entries of the newest file were overwritten, because that looks like a write that was never acknowledged.
+
 Run it as the user that the server runs as, with the server stopped. Then: harepost serve --data-dir NEW-DIR. If it is interrupted, run it again.`
 }
 

@@ -7,5 +7,6 @@
 // the engine does not depend on the SDK.
 //
 // An [Exporter] has one goroutine, from [Open] to Close. While the collector is down, the exporter
-// keeps at most a full queue and one batch in memory; further spans are dropped and counted.
+// keeps at most a full queue and one batch in memory; further spans are dropped and counted. So are the
+// spans that the collector rejects. A crash loses the queue. Close exports it, unless the collector is too slow.
 package otlp

@@ -22,7 +22,9 @@ type Cmd struct {
 
 // Help returns the text that kong shows below the usage line.
 func (c *Cmd) Help() string {
-	return `The Helm chart and the plain manifests run this command in a pod of its own. It replaces outdated pods one at a time, and stops a running node only while all others are ready. Its log names the pod that an update is waiting for.`
+	return `The Helm chart and the plain manifests run this command in a pod of its own. It replaces outdated pods one at a time, and stops a running node only while all others are ready. Its log names the pod that an update is waiting for. It follows every change of the pod template, and must reach the Kubernetes API.
+
+A running pod is replaced when the others have been ready for ten seconds, and the disruption budget allows it. A pod that cannot start is replaced without that wait, unless a pod is missing or an updated one cannot start either. If several pods run but never become ready, none is replaced: correct your values, and delete those pods.`
 }
 
 // Run updates pods until the command is interrupted.

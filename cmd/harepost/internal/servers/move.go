@@ -31,6 +31,10 @@ const moveRetries = 5
 func (c *moveCmd) Help() string {
 	return `The application is copied with its endpoints, secrets and settings. The old server then refuses its new messages, finishes its pending deliveries and keeps its history. On the new server, ordered endpoints and those with a refresh token are paused until the old one has drained them.
 
+Inboxes cannot be moved. A polling endpoint's token, unread messages and positions are not copied, so let its consumers finish at the old server. Put values that the API hides, such as an Authorization header, into --secrets. If a provider replaces a refresh token at each use, put a new one there.
+
+To move back, run the command in the other direction. To only let the old server accept messages again, run "harepost apps update APP --moved-to ''" there. Until you delete the application there, old portal links can still read and replay. Messages from --accept-refused can reach an ordered endpoint after newer ones.
+
 Nothing is deleted. The old server continues as before until the copy is whole; what is missing is listed, and the exit status is 1. --secrets takes the same file as "harepost import svix". To continue a move, run it again.`
 }
 

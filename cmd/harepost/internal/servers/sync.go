@@ -35,6 +35,8 @@ type syncCmd struct {
 func (c *syncCmd) Help() string {
 	return `Accounts are matched by name. Each gets its trust, rate limit, suspension, signing secret, default policy, signature format, stored credentials, domains, event types and endpoints for operational webhooks. Keys, applications, schedules, queues and the limits of destinations are not copied.
 
+Inboxes and QStash's keys and URL groups are not copied either. A copied domain needs a DNS record of its own, which is printed. Give each server its own refresh token if the provider replaces it at each use. Neither server may run with --no-console.
+
 It shows the differences, and asks before it writes. It deletes nothing and prints no secret. A difference that needs you is listed with what to do, and the exit status is 1. The API hides the secrets of credentials and of a signature format; put them into the file of --secrets, under the account's name:
 
   ` + accountSecretsExample

@@ -33,10 +33,10 @@ type importSvixCmd struct {
 	ToCAFile string `name:"to-tls-ca" env:"HAREPOST_CA_FILE" placeholder:"FILE" type:"path" help:"PEM file with additional CAs to trust for Harepost's certificate."`
 
 	Secrets     string        `name:"secrets" placeholder:"FILE" help:"JSON file with the values that Svix hides, or - for standard input."`
-	Overwrite   bool          `name:"overwrite" help:"Also replace the objects that Harepost already has, to copy changes since an earlier run."`
+	Overwrite   bool          `name:"overwrite" help:"Also replace the objects that Harepost already has, to copy changes since an earlier run. A setting with hidden values is replaced only if --secrets has them all."`
 	TrustURLs   bool          `name:"trust-urls" help:"Let the copied endpoints reach the private addresses of the server's --egress-allow. Use it only if you chose or reviewed every URL."`
-	DryRun      bool          `name:"dry-run" help:"Write nothing. List the problems that the import would have, including what Harepost would refuse."`
-	Concurrency int           `name:"concurrency" default:"8" help:"Number of applications to copy concurrently, 1 to 64."`
+	DryRun      bool          `name:"dry-run" help:"Write nothing. List the problems that the import would have, including what Harepost would refuse. Scripts, filters and credentials are not validated, and of the limits on numbers only that of endpoints per application is checked."`
+	Concurrency int           `name:"concurrency" default:"8" help:"Number of applications to copy concurrently, 1 to 64. Lower it if Svix responds with 429."`
 	Retries     int           `name:"retries" default:"10" help:"How often to repeat a request after a 429, a 5xx or a lost response."`
 	Timeout     time.Duration `name:"timeout" env:"HAREPOST_TIMEOUT" default:"30s" help:"Timeout for each request."`
 	JSON        bool          `name:"json" env:"HAREPOST_JSON" help:"Print the summary as JSON."`
@@ -46,14 +46,16 @@ const maxImportConcurrency = 64
 
 // Help returns the text that kong shows below the usage line.
 func (c *importSvixCmd) Help() string {
-	return `Ids, uids, secrets, headers, scripts, CAs, filters and order are kept; messages are not copied, nor are the inboxes and consumers of another Harepost. Svix is only read. To resume an import, run it again.
+	return `Ids, uids, secrets, headers, scripts with their variables, OAuth clients, CAs, filters and order are kept; messages are not copied, nor are the inboxes and consumers of another Harepost. Svix is only read. To resume an import, run it again.
 
 A customer may have entered an endpoint's URL. Without --trust-urls, copies therefore reach only public addresses and those of the server's --portal-egress-allow.
 
 Whatever is not copied is listed with what to do, and the exit status is 1. An endpoint is copied disabled if Harepost refuses its script, or if Svix hides one of its values: a sensitive header, an Ed25519 private key, the secret of an OAuth client, or a client certificate. If you have the values, put them into the file of --secrets:
 
   {"ep_...": {"headers": {"Authorization": "Bearer ..."}, "secret": "whsk_...",
-              "oauth": {"clientSecret": "..."}, "mtls": {"identity": "-----BEGIN ..."}}}`
+              "oauth": {"clientSecret": "..."}, "mtls": {"identity": "-----BEGIN ..."}}}
+
+identity is the private key and the certificate in one PEM text. oauth can also have refreshToken, jwtParams, extraParams and extraHeaders. An endpoint of another Harepost may need signatureSecret.`
 }
 
 // Validate checks the ranges of the numbers.

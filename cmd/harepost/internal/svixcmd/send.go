@@ -35,6 +35,13 @@ type messagesSendCmd struct {
 	Batch       string  `name:"batch" placeholder:"FILE" help:"Send a file of JSON objects, each with eventType and payload: one per line, multi-line, or in an array. Without <app>, each names its app. Use - for standard input."`
 }
 
+// Help returns the text that kong shows below the usage line.
+func (c *messagesSendCmd) Help() string {
+	return `The command warns if the event type is unknown or archived, or if no endpoint gets the message. A key that can only send gets no such warnings.
+
+With --batch, it reports the invalid lines, sends the others, and then exits with status 4.`
+}
+
 // Validate requires either one message or --batch.
 func (c *messagesSendCmd) Validate() error {
 	switch {

@@ -111,6 +111,13 @@ type Cmd struct {
 	JSON bool `name:"json" env:"HAREPOST_JSON" help:"Print JSON."`
 }
 
+// Help returns the text that kong shows below the usage line.
+func (c *Cmd) Help() string {
+	return `A release has a version such as 1.2.0. Another commit has the newest release's number and the commit, as in 1.2.0+0123456789ab, and .dirty if there were uncommitted changes. Without git's data, as with "go run", the version ends in +unknown.
+
+To set them yourself, pass VERSION and COMMIT to make, or as build arguments of the image.`
+}
+
 // Run prints the version. Scripts take the second word of the output, so it stays one line.
 func (c *Cmd) Run(sh *terminal.Shell) error {
 	b, rules := Read(), timezone.Current()

@@ -18,7 +18,7 @@ const (
 	forecastDays = 365
 )
 
-// A Forecast says where the present growth of the data leads.
+// A Forecast says where the present growth of the data leads. Each node measures its own, anew after a start.
 type Forecast struct {
 	Measured    time.Duration // the time over which the growth was measured
 	BytesPerDay int64

@@ -6,5 +6,8 @@
 // any delivery, and there is no second outbound path to secure. Conditions are not stored, so a new
 // leader reads the stored event deliveries to learn which conditions are raised.
 //
+// A failure to deliver events causes no further events. An event has an endpoint's URL without
+// credentials and query. Its text and the log have only the host, because a path can be a secret.
+//
 // [Reporter.Task] polls once a second on the leader. No send or attempt waits for that task.
 package events

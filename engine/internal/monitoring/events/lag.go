@@ -12,6 +12,9 @@ import (
 
 // A lagScan finds the lane that has waited longest for capacity. The reason for a wait changes from one
 // instant to the next, so a lane's lag counts only from the last scan that has found an excuse.
+//
+// These excuse a wait: a pause, Retry-After, an outage, a circuit breaker, a customer's slow receiver, a
+// configured rate or quota, slow jobs, and a backlog that drains at a configured parallelism.
 type lagScan struct {
 	at    time.Time
 	lanes map[scheduler.LaneKey]laneLag // those without an excuse

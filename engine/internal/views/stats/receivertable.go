@@ -12,7 +12,8 @@ import (
 )
 
 const (
-	// maxReceiversBytes bounds the memory of all receivers.
+	// maxReceiversBytes bounds the memory of all receivers. It is enough for 20,000 with a delivery an hour,
+	// or about 6,000 with a delivery every second; see BenchmarkReceiverWeek and BenchmarkBusyReceivers.
 	maxReceiversBytes = 32 << 20
 
 	// A memory budget up to smallBudgetBytes has no memory to spare beside a large backlog. The receivers

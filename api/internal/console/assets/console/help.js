@@ -9,8 +9,8 @@ const manual = "https://github.com/harepost/harepost/blob/main/docs/";
  * @type {[string, string][]}
  */
 const pages = [
-  ["/deliveries/change", "changing.md#follow-a-receiver-that-has-moved"],
-  ["/deliveries", "console.md#inspect-a-delivery"],
+  ["/deliveries/change", "dead-letters.md#follow-a-receiver-that-has-moved"],
+  ["/deliveries", "quickstart.md#inspect-a-delivery"],
   ["/schedules", "schedules.md"],
   ["/queues", "sending.md#named-queues"],
   ["/apps/*/endpoints/*/advanced", "portal.md#advanced-settings"],
@@ -21,13 +21,13 @@ const pages = [
   ["/jobs", "dead-letters.md#watch-or-stop-a-job"],
   ["/destinations", "destinations.md"],
   ["/sources", "sources.md"],
-  ["/audit", "audit.md"],
-  ["/settings/credentials", "credentials.md"],
-  ["/settings/signature-format", "signature-formats.md"],
+  ["/audit", "security.md#audit-trail"],
+  ["/settings/credentials", "verifying-signatures.md#credentials"],
+  ["/settings/signature-format", "verifying-signatures.md#your-own-signature-format"],
   ["/settings", "security.md#keys-tokens-secrets"],
-  ["/accounts", "console.md#set-up"],
-  ["/search", "console.md#search"],
-  ["", "console.md"],
+  ["/accounts", "quickstart.md#sign-in"],
+  ["/search", "quickstart.md#search"],
+  ["", "quickstart.md#use-the-console"],
 ];
 
 /**
