@@ -39,7 +39,7 @@ func TestControlStaysWithinBoundsWhateverAttemptsDo(t *testing.T) {
 				} else if rnd.Float64() < hangs {
 					e.Took = 30 * time.Second
 				}
-				c.attemptEnded(num(n), inFlight[0], now, maxInFlight, e, &o)
+				c.attemptEnded(num(n), inFlight[0], now, maxInFlight, new(c.findingOf(num(n), e)), &o)
 				inFlight = inFlight[1:]
 			}
 			p := &c.pacer

@@ -44,7 +44,7 @@ func (j *jobLimit) jobRuns(inFlight int32) {
 // refusesJob reports whether a result means that the URL's receiver is busy with long attempts.
 func (u *url) refusesJob(e Ended) bool {
 	isRefusal := (e.Verdict == Throttled || e.Verdict == Overloaded) && e.RetryAfter == 0 && !e.Unreachable
-	return !u.isUnpaced() && u.band == bandLong && u.long > 0 && isRefusal && Time(e.Took.Milliseconds()) < slowAfter
+	return !u.isUnpaced() && u.band == bandLong && u.long > 0 && isRefusal && !e.isSlow()
 }
 
 // concurrency returns the URL's adaptive limit on attempts in flight, up to maxInFlight.
