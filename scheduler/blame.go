@@ -23,25 +23,24 @@ type blame struct {
 func (b *blame) isOnDeliveries() bool { return b.since != 0 }
 
 // assignBlame compares suspects with other deliveries, since load would fail both alike. A suspect
-// has failed before, or is overtaken by the URL's tail.
-func (c *control) assignBlame(class Class, isOvertaken bool, v Verdict, now Time) {
-	switch b, isSuspect := &c.pacer.blame, class != Fresh || isOvertaken; {
+// has failed before, or is overtaken by the URL's tail. It reports whether the deliveries are cleared.
+func (p *pacer) assignBlame(class Class, isOvertaken bool, v Verdict, now Time) (areCleared bool) {
+	switch b, isSuspect := &p.blame, class != Fresh || isOvertaken; {
 	case !isSuspect:
 		b.succeeded = b.succeeded || v == Healthy
 	case v == Erred && b.succeeded && !b.isOnDeliveries():
 		b.succeeded = false
 		b.suspects++
 		if b.suspects == blameSuspects {
-			c.pacer.blameDeliveries(now)
+			p.blameDeliveries(now)
 		}
 	case v == Healthy && !b.isOnDeliveries():
 		b.suspects = 0
 	case v == Healthy && class != Fresh && now-b.since >= minBlame:
 		*b = blame{}
-		if succeeded, failed := c.counts(); failed > succeeded {
-			c.resumed(now) // an outage has ended, and its retries wait
-		}
+		return true
 	}
+	return false
 }
 
 // blameDeliveries stops counting Erred as a refusal, and raises the level again.

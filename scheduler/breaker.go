@@ -137,7 +137,8 @@ func (s *Scheduler) Probe(k LaneKey, now Time) { s.endWaits(k, now, func(*contro
 // former receiver's pace and latency.
 func (s *Scheduler) Moved(k LaneKey, now Time) {
 	s.endWaits(k, now, func(c *control) {
-		c.pacer, c.latency = newPacer(s.opts.InitialConcurrency, now), 0
+		c.forgetPace(&s.opts, now)
+		c.latency = 0
 	})
 }
 

@@ -18,14 +18,6 @@ func (p *pacer) isExpired(now Time) bool {
 	return p.phase != raising || !isUsed || p.step >= 1
 }
 
-// paceAt returns the pace that applies to the next attempt; 0: none.
-func (p *pacer) paceAt(now Time) float64 {
-	if p.isExpired(now) {
-		return 0
-	}
-	return float64(p.pace)
-}
-
 // expire forgets an expired pace, and the failures that were counted toward a new one. The window
 // stays, because successes widen it again.
 func (p *pacer) expire(now Time) {

@@ -259,7 +259,7 @@ func TestRetriesAtALimitOrInAnOutageAreNotFutile(t *testing.T) {
 		} {
 			u := newOrdinaryURL(t, 1, r).withDefaultPolicy()
 			u.onEnd = func(*simLane, *simDelivery, Ended) {
-				if u.s.lanes.at(u.s.byKey[laneID{home, false}]).pacer.futility.isFound {
+				if u.s.lanes.at(u.s.byKey[laneID{home, false}]).futility.isFound {
 					u.fail("%s: its retries count as futile", name)
 				}
 			}

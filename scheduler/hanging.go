@@ -9,8 +9,7 @@ func (c *control) isOvertaken(begun Time, e Ended) bool {
 	if c.expectsLong || !e.isSlow() {
 		return false
 	}
-	successBegun := c.pacer.succeededAt - milliseconds(c.pacer.last)
-	return e.Verdict.failed() && e.RetryAfter == 0 && c.breaker.state == Closed && successBegun > begun
+	return e.Verdict.failed() && e.RetryAfter == 0 && c.breaker.state == Closed && c.successBegunAt() > begun
 }
 
 // hangingFactor estimates the attempts that hang from those that are overlong. The others have begun within

@@ -92,6 +92,6 @@ func (s *Scheduler) classify(u *url, l *lane, n *item, begun Time, e Ended) (_ E
 // findingOf is the part of classify that is the same for a URL and a lane.
 func (c *control) findingOf(id ID, e Ended) finding {
 	e.RetryAfter = min(e.RetryAfter, maxHold)
-	isAccepted := e.Verdict.working() || e.Verdict == Erred && c.pacer.blame.isOnDeliveries()
+	isAccepted := e.Verdict.working() || e.Verdict == Erred && c.blamesDeliveries()
 	return finding{Ended: e, isIgnored: c.isUnpaced(), skipsPacer: c.breaker.repeats(id, e.Verdict), isAccepted: isAccepted}
 }
