@@ -133,7 +133,7 @@ func TestOutageLeavesNoMarkOnTheURL(t *testing.T) {
 		t.Errorf("%x starts first, want the oldest delivery", c.flying[0].Item.ID)
 	}
 	c.finish(1, time.Millisecond)
-	if why, _ := c.s.WaitingForURL(home, 1, c.now, c.now); why.IsOutage() {
+	if why, _ := c.s.WaitingForItem(home, Item{URL: 1, Due: c.now}, c.now); why.IsOutage() {
 		t.Errorf("after a success, deliveries wait for %v", why)
 	}
 }

@@ -80,7 +80,7 @@ func TestQuotaOfAURLIsSharedByItsLanes(t *testing.T) {
 		w.send(b, Fresh, 0)
 	}
 	w.run(1)
-	if why, level := w.s.WaitingForURL(a.key, 77, clock, w.clock()); a.starts+b.starts != 5 || why != Rate || level != URLLevel {
+	if why, level := w.s.WaitingForItem(a.key, Item{URL: 77, Due: clock}, w.clock()); a.starts+b.starts != 5 || why != Rate || level != URLLevel {
 		t.Errorf("%d and %d starts, want 5 in all; the rest waits for %v at level %d", a.starts, b.starts, why, level)
 	}
 	w.s.SetQuotaUsage(LaneKey{1, 77}, QuotaUsage{Period: 2}, w.clock())

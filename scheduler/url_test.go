@@ -129,11 +129,11 @@ func TestPausedURLsBacklogDoesNotHideOthersAfterRestart(t *testing.T) {
 	}
 }
 
-func TestWaitingForURLNamesTheLevel(t *testing.T) {
+func TestWaitingForItemNamesTheLevel(t *testing.T) {
 	s := New(Options{})
 	check := func(url uint64, why Reason, level Level) {
 		t.Helper()
-		if gotWhy, gotLevel := s.WaitingForURL(home, url, clock, clock); gotWhy != why || gotLevel != level {
+		if gotWhy, gotLevel := s.WaitingForItem(home, Item{URL: url, Due: clock}, clock); gotWhy != why || gotLevel != level {
 			t.Errorf("URL %d waits for %v at level %d, want %v at %d", url, gotWhy, gotLevel, why, level)
 		}
 	}
