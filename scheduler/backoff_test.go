@@ -129,16 +129,10 @@ func TestRetryAfterDoesNotShortenTheDelayFromTheFifthFailureOn(t *testing.T) {
 	}
 }
 
-// withDefaultPolicy gives the deliveries the retries that a send has by default.
-func (u *ordinaryURL) withDefaultPolicy() *ordinaryURL {
-	u.attempts, u.backoff = 25, &Backoff{BaseDelay: time.Second, MaxDelay: time.Hour, RespectRetryAfter: true}
-	return u
-}
-
 func TestRetryAfterDoesNotUseUpTheAttempts(t *testing.T) {
 	inBothForms(t, func(t *testing.T) {
 		for _, refusal := range []Verdict{Throttled, Overloaded} {
-			u := newOrdinaryURL(t, 1, outage(0, seconds(45), refuses(refusal, time.Second), steady(workTime))).withDefaultPolicy()
+			u := newOrdinaryURL(t, 1, outage(0, seconds(45), refuses(refusal, time.Second), steady(workTime)))
 			u.burst(100)
 			if took := u.drain(); u.healthy != u.sent || took > 300 {
 				t.Errorf("verdict %d: %d of %d have arrived after %.0f s", refusal, u.healthy, u.sent, took)
@@ -151,7 +145,7 @@ func TestLimitWithRetryAfterIsUsedDespiteThePolicysDelays(t *testing.T) {
 	inBothForms(t, func(t *testing.T) {
 		for _, c := range []struct{ perSecond, sends int }{{2, 300}, {10, 2000}, {100, 5000}} {
 			rate := float64(c.perSecond)
-			u := newOrdinaryURL(t, 1, tokenBucket(rate, min(rate, 20), time.Second)).withDefaultPolicy()
+			u := newOrdinaryURL(t, 1, tokenBucket(rate, min(rate, 20), time.Second))
 			u.burst(c.sends)
 			if share := float64(c.sends) / u.drain() / rate; u.healthy != u.sent || share < minShareLimited {
 				t.Errorf("%d a second: %d of %d have arrived, at %.2f of the limit", c.perSecond, u.healthy, u.sent, share)

@@ -17,8 +17,8 @@ type pickyURL struct {
 }
 
 func newPickyURL(t *testing.T, failure receiver) *pickyURL {
-	u := &pickyURL{ordinaryURL: newOrdinaryURL(t, 1, picky(failure, around(workTime))).withDefaultPolicy()}
-	u.url, u.backoff.MaxDelay = 1, 2*time.Second
+	u := &pickyURL{ordinaryURL: newOrdinaryURL(t, 1, picky(failure, around(workTime)))}
+	u.url, u.policy, u.backoff.MaxDelay = 1, policy{sendAttempts, shortTimeout}, 2*time.Second
 	u.storeLate()
 	u.onStart = func(_ *simLane, d *simDelivery) {
 		if !d.bad && d.item.Class == Fresh {
@@ -257,7 +257,7 @@ func TestRetriesAtALimitOrInAnOutageAreNotFutile(t *testing.T) {
 			"an outage":        outage(seconds(10), seconds(60), refuses(Overloaded, 0), steady(workTime)),
 			"random failures":  sometimes(0.3, refuses(Overloaded, 0), steady(workTime)),
 		} {
-			u := newOrdinaryURL(t, 1, r).withDefaultPolicy()
+			u := newOrdinaryURL(t, 1, r)
 			u.onEnd = func(*simLane, *simDelivery, Ended) {
 				if u.s.lanes.at(u.s.byKey[laneID{home, false}]).futility.isFound {
 					u.fail("%s: its retries count as futile", name)

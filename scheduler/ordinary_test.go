@@ -13,12 +13,63 @@ import (
 // and then, and sit on small servers.
 
 const (
-	defaultTimeout     = 10 * time.Second
-	defaultAttempts    = 5
+	briefAttempts = 5
+	// shortTimeout is the timeout of simulations that have no policy. It is harder on a receiver with a queue.
+	shortTimeout = 10 * time.Second
+
 	defaultConcurrency = 160
 	// maxFirstWait is how long a first attempt may wait because of failures that no pace prevents.
 	maxFirstWait = 2 * time.Second
 )
+
+// A policy is the attempts and the timeout of a scene's deliveries. Its retries follow defaultBackoff.
+type policy struct {
+	attempts int
+	timeout  time.Duration
+}
+
+// scenePolicy is the policy of a new ordinaryURL. It is the default of a send, except in TestScenesWithFiveAttempts.
+var scenePolicy = policy{unnamedAttempts, sendTimeout}
+
+// defaultBackoff returns the backoff of ServerPolicy in engine/delivery.
+func defaultBackoff() *Backoff {
+	return &Backoff{BaseDelay: time.Second, MaxDelay: time.Hour, RespectRetryAfter: true}
+}
+
+// Queues and schedules have five attempts, which a wasted request uses up far sooner. Here every failure
+// counts toward the five. The quick scenes that count dead letters also run with -short.
+func TestScenesWithFiveAttempts(t *testing.T) {
+	defer func(p policy) { scenePolicy = p }(scenePolicy)
+	scenePolicy = policy{briefAttempts, shortTimeout}
+
+	t.Run("limit per minute", TestLimitPerMinuteDoesNotUseUpTheRetries)
+	t.Run("held retries", TestRetriesAreHeldForFiveMinutesOf429AtMost)
+	t.Run("limit of a host", TestBurstOutlastsTheLimitOfItsHost)
+	t.Run("busy URL", TestBusyURLShowsWhetherALimitConcernsItsWholeHost)
+	t.Run("Retry-After of a minute", TestFixedRetryAfterOfAMinuteDoesNotStarveAHost)
+	t.Run("other route", TestOtherRouteDoesNotWaitBehindABulk)
+	t.Run("limit of a route", TestLimitOfOneRouteDoesNotDelayAnother)
+	if testing.Short() {
+		return
+	}
+	t.Run("few random failures", TestRandomFailuresDelayNoFirstAttempt)
+	t.Run("many random failures", TestQuietURLIsNotPacedForManyRandomFailures)
+	t.Run("random Retry-After", TestRandomRetryAfterCostsOnlyItsPauses)
+	t.Run("expiry of a pace", TestPaceExpiresAMinuteAfterTheRefusals)
+	t.Run("small server", TestSmallServerRunsItsWorkOnce)
+	t.Run("slow receiver", TestSlowReceiverThatScalesReachesFullSpeed)
+	t.Run("starting window", TestConfiguredParallelismIsTheStartingWindow)
+	t.Run("parallelism that yields", TestConfiguredParallelismYieldsToAQueueAndToAnOutage)
+	t.Run("overload", TestFirstAttemptsCatchUpAfterAnOverload)
+	t.Run("low limit", TestLowLimitIsNotTakenForShortOverloads)
+	t.Run("limit per second", TestLimitPerSecondIsNotTakenForShortOverloads)
+	t.Run("refusing URLs", TestRefusingURLsAreNotTakenForALimitOfTheirHost)
+	t.Run("found limit", TestFoundLimitOfAHostDoesNotExplainEveryRefusal)
+	t.Run("random refusals of a host", TestRandomRefusalsAreNotTakenForALimitOfTheirHost)
+	t.Run("rare refusals of a host", TestRareRefusalsAfterAShortOverloadDoNotPauseAHost)
+	t.Run("later bulk", TestLaterBulkDoesNotPassAtTheLimitOfItsHost)
+	t.Run("growing traffic", TestTrafficThatGrowsPastALimitMakesFewDeadLetters)
+}
 
 // An ordinaryURL is one URL of a server with the default settings.
 type ordinaryURL struct {
@@ -29,7 +80,7 @@ type ordinaryURL struct {
 
 func newOrdinaryURL(t *testing.T, seed uint64, r receiver) *ordinaryURL {
 	w := newSim(t, seed, Options{LaneConcurrency: defaultConcurrency})
-	w.attempts = defaultAttempts
+	w.policy, w.backoff = scenePolicy, defaultBackoff()
 	return &ordinaryURL{sim: w, simLane: w.lane(home, r)}
 }
 
@@ -66,8 +117,8 @@ func (u *ordinaryURL) longestWait() time.Duration {
 	return time.Duration(slices.Max(u.waits)) * time.Microsecond
 }
 
-func timesOut(*sim, *simLane) (Verdict, time.Duration, time.Duration) {
-	return Overloaded, defaultTimeout, 0
+func timesOut(w *sim, _ *simLane) (Verdict, time.Duration, time.Duration) {
+	return Overloaded, w.timeout, 0
 }
 
 // queued is a server whose workers take requests from a queue. It also runs the requests that time
@@ -80,7 +131,7 @@ func queued(workers int, work receiver, runs *int) receiver {
 		worker := slices.Index(freeAt, slices.Min(freeAt))
 		freeAt[worker] = max(freeAt[worker], w.at) + length.Microseconds()
 		took := time.Duration(freeAt[worker]-w.at) * time.Microsecond
-		if took >= defaultTimeout {
+		if took >= w.timeout {
 			return timesOut(w, l)
 		}
 		return Healthy, took, 0
@@ -129,7 +180,7 @@ func TestRandomFailuresDelayNoFirstAttempt(t *testing.T) {
 			randtest.Each(t, 4, func(t *testing.T, seed uint64) {
 				for _, share := range []float64{0.005, 0.02, 0.05} {
 					for _, perSecond := range []float64{0.1, 1, 10, 300} {
-						if name == "timeout" && share*perSecond*defaultTimeout.Seconds() > 20 {
+						if name == "timeout" && share*perSecond*scenePolicy.timeout.Seconds() > 20 {
 							continue // the hanging attempts alone would fill much of the destination's concurrency
 						}
 						for _, size := range []int{1, max(20, int(perSecond))} {
@@ -214,8 +265,16 @@ func TestPaceExpiresAMinuteAfterTheRefusals(t *testing.T) {
 			u.run(c.length)
 			u.arrivals(u.simLane, perSecond, true, u.at+seconds(60))
 			u.run(60)
+			// The retry of an earlier delivery may be due long after the burst, and does not count.
+			began, took := u.at, 0.0
+			u.onEnd = func(_ *simLane, d *simDelivery, _ Ended) {
+				if d.item.Attempt == 1 {
+					took = float64(u.at-began) / 1e6
+				}
+			}
 			u.burst(burst)
-			if took := u.drain(); took > 1.2*asNew {
+			u.drain()
+			if took > 1.2*asNew {
 				t.Errorf("%s, then %v a second: the burst took %.1f s, and %.1f s at a new URL", c.name, perSecond, took, asNew)
 			}
 		}
@@ -306,9 +365,19 @@ func TestRetriesAreHeldForFiveMinutesOf429AtMost(t *testing.T) {
 	if len(u.live) != 50 {
 		t.Errorf("%d deliveries were given up within five minutes", 50-len(u.live))
 	}
-	// The remaining attempts follow at the lowest pace.
-	if took := u.drain(); took > 50*defaultAttempts/minPace || u.starts != 50*defaultAttempts {
-		t.Errorf("the deliveries ended %.0f s later, after %d attempts", took, u.starts)
+	// The remaining attempts follow at the lowest pace, or when their backoff has passed.
+	attempts := u.attempts
+	if attempts == unnamedAttempts {
+		attempts = sendAttempts
+	}
+	maxTook := float64(50*attempts) / minPace
+	for failed := briefAttempts; failed < attempts; failed++ {
+		maxTook += float64(u.backoff.ceilingMs(failed)) / 1000
+	}
+	end := u.at + seconds(maxTook)
+	u.runUntil(func() bool { return len(u.live) == 0 || u.at > end })
+	if len(u.live) > 0 || u.starts != 50*attempts {
+		t.Errorf("%d deliveries are left %.0f s later, after %d attempts", len(u.live), maxTook, u.starts)
 	}
 }
 

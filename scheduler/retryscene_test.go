@@ -24,7 +24,6 @@ const (
 type sendHistory struct {
 	sentAt      int64
 	runs        int // attempts that the receiver has accepted, or let time out
-	worked      int // failures after lateFailure
 	deliveredAt int64
 }
 
@@ -90,23 +89,21 @@ func (c *retryScene) sendAtRandom(perSecond, length float64) {
 	c.sendBatches(1, func() float64 { return c.rnd.ExpFloat64() / perSecond }, length)
 }
 
-// plan ends a send or adds its retry, as engine/delivery/tally.go does.
+// plan ends a send or adds its retry.
 func (c *retryScene) plan(d *simDelivery, e Ended) {
-	h, failures := c.history[d.id], int(d.item.Attempt)
+	h := c.history[d.id]
 	h.runs += int(b2i(e.Verdict == Healthy || e.Took >= time.Second))
-	policy, step := Backoff{BaseDelay: time.Second, MaxDelay: time.Hour}, failures+(workedWeight-1)*h.worked
 	if e.Verdict == Healthy {
 		h.deliveredAt = c.at
-	} else if e.Took >= lateFailure {
-		if h.worked++; h.worked > 1 {
-			policy.Jitter, step = JitterNone, max(step, minWorkedStep)
-		}
-	}
-	if e.Verdict == Healthy || failures+(workedWeight-1)*h.worked >= sendAttempts {
 		c.open -= int(b2i(!d.bad))
 		return
 	}
-	retry := Item{ID: d.id, Due: policy.Next(c.clock(), step, 0, false, c.rnd.Uint64()), Attempt: d.item.Attempt + 1, Class: Retry, URL: d.item.URL}
+	due, ok := c.planRetryOfSend(d, e)
+	if !ok {
+		c.open -= int(b2i(!d.bad))
+		return
+	}
+	retry := Item{ID: d.id, Due: due, Attempt: d.item.Attempt + 1, Class: Retry, URL: d.item.URL}
 	c.in(seconds(0.005), func() { // after sim.record
 		c.live[d.id] = d
 		d.lane.waiting++

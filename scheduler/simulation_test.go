@@ -34,8 +34,9 @@ type sim struct {
 	reading     int // pages being read
 	pages       int // pages read so far
 	flights     int
+	deadLetters int
 
-	attempts     int      // maximum per delivery; 0: unlimited
+	policy                // attempts is the maximum per delivery; 0: unlimited
 	backoff      *Backoff // the policy of retries; nil: they follow within 32 s
 	logIndex     uint64   // of the latest first attempt, see storeLate; 0: they are on disk immediately
 	freeSlotTime int64    // for how long, in microseconds, there was a free slot
@@ -92,6 +93,7 @@ type simDelivery struct {
 	route             uint8
 	bad               bool // see picky
 	busy              bool
+	worked            int   // failures after lateFailure
 	added             int64 // real time: the later of when it was added and due
 	freeSlotTimeAtAdd int64 // freeSlotTime at that moment
 	began             int64
@@ -102,7 +104,7 @@ type receiver func(w *sim, l *simLane) (v Verdict, took time.Duration, retryAfte
 
 func newSim(t testing.TB, seed uint64, o Options) *sim {
 	w := &sim{
-		TB: t, seed: seed, rnd: rand.New(rand.NewPCG(seed, 1)), s: New(o), opts: o.withDefaults(),
+		TB: t, seed: seed, rnd: rand.New(rand.NewPCG(seed, 1)), s: New(o), opts: o.withDefaults(), policy: policy{timeout: shortTimeout},
 		lanes: map[LaneKey]*simLane{}, live: map[ID]*simDelivery{}, suspended: map[uint64]bool{}, wakeAt: 1 << 62,
 	}
 	w.s.Wake(w.clock())
@@ -437,12 +439,48 @@ func (w *sim) ended(d *simDelivery, e Ended) {
 func (w *sim) record(d *simDelivery, e Ended) {
 	d.busy = false
 	w.s.Recorded(d.lane.key, d.id)
-	if e.Verdict == Healthy || w.attempts > 0 && int(d.item.Attempt) >= w.attempts {
+	if e.Verdict == Healthy {
+		delete(w.live, d.id)
+		return
+	}
+	due, ok := w.planRetry(d, e)
+	if !ok {
+		w.deadLetters++
 		delete(w.live, d.id)
 		return
 	}
 	d.lane.waiting++
-	w.add(d, Item{ID: d.id, Due: w.retryAt(int(d.item.Attempt), e.RetryAfter), Attempt: d.item.Attempt + 1, Class: Retry, URL: d.item.URL})
+	w.add(d, Item{ID: d.id, Due: due, Attempt: d.item.Attempt + 1, Class: Retry, URL: d.item.URL})
+}
+
+// planRetry returns when a delivery that has just failed is due again, or false if it has no attempt left.
+func (w *sim) planRetry(d *simDelivery, e Ended) (Time, bool) {
+	if w.attempts == unnamedAttempts {
+		return w.planRetryOfSend(d, e)
+	}
+	if w.attempts > 0 && int(d.item.Attempt) >= w.attempts {
+		return 0, false
+	}
+	return w.retryAt(int(d.item.Attempt), e.RetryAfter), true
+}
+
+// unnamedAttempts stands for the attempts of a send that names no number; see planRetryOfSend.
+const unnamedAttempts = -1
+
+// planRetryOfSend follows engine/delivery/tally.go: a late failure counts as workedWeight of the sendAttempts.
+func (w *sim) planRetryOfSend(d *simDelivery, e Ended) (Time, bool) {
+	failures := int(d.item.Attempt)
+	backoff, step := *w.backoff, failures+(workedWeight-1)*d.worked
+	if e.Took >= lateFailure {
+		d.worked++
+		if d.worked > 1 {
+			backoff.Jitter, step = JitterNone, max(step, minWorkedStep)
+		}
+	}
+	if failures+(workedWeight-1)*d.worked >= sendAttempts {
+		return 0, false
+	}
+	return backoff.Next(w.clock(), step, e.RetryAfter, e.RetryAfter > 0, w.rnd.Uint64()), true
 }
 
 // retryAt returns when a delivery that has just failed is due again.

@@ -8,7 +8,7 @@ import (
 
 // streaming sends its 2xx immediately, and ends the response when r would respond.
 func streaming(r receiver) receiver {
-	return streamingFor(defaultTimeout, r)
+	return streamingFor(shortTimeout, r)
 }
 
 // streamingFor sends its 2xx that long before r would respond.
