@@ -22,7 +22,7 @@ var breakerNames = [...]string{"closed", "open", "half_open"}
 func (b Breaker) String() string { return breakerNames[b] }
 
 const (
-	defaultTrip = 10
+	defaultTrip = 10 // failures in a row of different deliveries; a 4xx is no failure
 
 	// The interval between probes equals the length of the outage so far, clamped to minOpen and
 	// usualOpen. After an outage of up to an hour, full speed is thus reached within 30 s.

@@ -62,7 +62,7 @@ func leadAt(window float32) uint8 { return uint8(min(max(slowLead, window), math
 
 // widest returns how wide a success lets the window become: slowFactor times the attempts that the
 // receiver works on, so that a queue at most doubles the latency. A success within stallTime is far
-// from any timeout, and sets no such bound.
+// from any timeout, and sets no such bound. Requests that take over a third of their timeout can still time out.
 func (p *pacer) widest(r *result) float32 {
 	if r.expectsLong || milliseconds(r.latency) < stallTime {
 		return r.maxInFlight

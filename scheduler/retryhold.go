@@ -5,14 +5,15 @@ const (
 	holdAfter    = 3
 	maxRetryHold = 300_000 // ms
 	// A refused first attempt holds the retries for firstRetryHold, which doubles with each further
-	// attempt of a delivery, up to its fourth. A policy of five attempts thus lasts a minute even
+	// attempt of a delivery, up to its fourth. Even a policy of only five attempts thus lasts a minute
 	// for a URL's only delivery.
 	firstRetryHold = 5000 // ms
 )
 
 // A retryHold keeps a URL that responds only with 429 from using up the attempts of its deliveries.
-// Such a limit often lasts a minute, and five attempts last 15 seconds. First attempts continue
-// at the URL's pace. If there are none, single retries probe it.
+// Such a limit often lasts a minute, and a delivery's first five attempts last 15 seconds. A send has 25 by
+// default, but in a queue or a schedule it may have only five. First attempts continue at the URL's pace. If
+// there are none, single retries probe it.
 type retryHold struct {
 	since   Time // of the first 429 in a row
 	until   Time // when the next retry or replay may start

@@ -3,7 +3,8 @@ package scheduler
 import "math"
 
 // A rank is a new URL's precedence within its lane. Neither /password-reset nor /users/7/reset waits behind a
-// backlog to /orders/N. After its first attempt, a URL takes turns with that backlog from another band.
+// backlog to /orders/N. After its first attempt, a URL takes turns with that backlog from another band. It can
+// still wait after a restart, with an ordering key, and behind mixed routes or more than Options.URLs.
 type rank uint8
 
 const (

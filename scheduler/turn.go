@@ -29,7 +29,7 @@ const maxLag = 60_000_000
 // get equal worker time, to within one attempt each.
 //
 // An attempt's cost is unknown when it starts, so it is charged the URL's average latency then, and
-// the difference when it ends.
+// the difference when it ends. Counting attempts instead of time would favour slow receivers.
 //
 // Deficit round robin does not fit costs that range from a millisecond to half a minute. It is O(1)
 // only with a quantum as large as the longest attempt, which would let a fast lane use its whole
