@@ -39,7 +39,9 @@ func TestControlStaysWithinBoundsWhateverAttemptsDo(t *testing.T) {
 				} else if rnd.Float64() < hangs {
 					e.Took = 30 * time.Second
 				}
-				c.attemptEnded(num(n), inFlight[0], now, maxInFlight, new(c.findingOf(num(n), e)), &o)
+				f := finding{Ended: e}
+				f.complete(&c, num(n))
+				c.attemptEnded(num(n), inFlight[0], now, maxInFlight, &f, &o)
 				inFlight = inFlight[1:]
 			}
 			p := &c.pacer

@@ -5,7 +5,7 @@ package scheduler
 
 // isOvertaken reports whether a slow attempt has failed although one that began later has succeeded. The
 // pacer and the breaker ignore such a failure. A job's success may be a guess, see jobRuns, and so does not count.
-func (c *control) isOvertaken(begun Time, e Ended) bool {
+func (c *control) isOvertaken(begun Time, e *Ended) bool {
 	if c.expectsLong || !e.isSlow() {
 		return false
 	}

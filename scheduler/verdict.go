@@ -39,7 +39,7 @@ type Ended struct {
 }
 
 // isSlow reports whether the attempt took slowAfter or longer.
-func (e Ended) isSlow() bool { return Time(e.Took.Milliseconds()) >= slowAfter }
+func (e *Ended) isSlow() bool { return Time(e.Took.Milliseconds()) >= slowAfter }
 
 // A finding is what the control of a URL or a lane learns from a result.
 type finding struct {
@@ -62,25 +62,26 @@ func (s *Scheduler) classify(u *url, l *lane, n *item, begun Time, e Ended) (_ E
 	s.noteFirstResponses(u, l, e) // this result may be the one that shows a shared limit
 
 	// Does the result concern the URL, the host or both?
-	forURL, forLane := e, Ended{Took: e.Took}
+	ofURL.Ended, ofLane.Took = e, e.Took
 	switch {
 	case e.Unreachable && !l.isUnpaced(): // an unpaced URL counts it, since its lane has no breaker
-		forURL, forLane = forLane, e
+		ofURL, ofLane = ofLane, ofURL
 	case e.Verdict == Throttled && l.sharesLimit(u, e.RetryAfter):
-		forLane = e
-		forLane.RetryAfter = l.sharedPause(e.RetryAfter, s.now)
+		ofLane.Ended = e
+		ofLane.RetryAfter = l.sharedPause(e.RetryAfter, s.now)
 	case e.Verdict == Healthy:
-		forLane.Verdict = Healthy
+		ofLane.Verdict = Healthy
 	case e.Verdict != NoVerdict:
-		forLane.Verdict = Rejected // the host works
+		ofLane.Verdict = Rejected // the host works
 	}
-	ofURL, ofLane = u.findingOf(n.id, forURL), l.findingOf(n.id, forLane)
+	ofURL.complete(&u.control, n.id)
+	ofLane.complete(&l.control, n.id)
 
 	// Does it say nothing about the URL's load?
-	switch v := forURL.Verdict; {
-	case u.isFutile(n.class, forURL, s.now), u.isOvertaken(begun, forURL):
+	switch v := ofURL.Verdict; {
+	case u.isFutile(n.class, &ofURL.Ended, s.now), u.isOvertaken(begun, &ofURL.Ended):
 		ofURL.isIgnored = true // the delivery is the cause
-	case forURL.RetryAfter != 0: // the receiver has asked for less
+	case ofURL.RetryAfter != 0: // the receiver has asked for less
 	case u.tail != 0 && (v == Overloaded || v == Faulty):
 		ofURL.skipsPacer = true // the oldest deliveries fail at any pace, and would only slow down the newest
 	case u.expectsLong && e.isSlow() && v != Throttled:
@@ -89,9 +90,9 @@ func (s *Scheduler) classify(u *url, l *lane, n *item, begun Time, e Ended) (_ E
 	return e, ofURL, ofLane
 }
 
-// findingOf is the part of classify that is the same for a URL and a lane.
-func (c *control) findingOf(id ID, e Ended) finding {
-	e.RetryAfter = min(e.RetryAfter, maxHold)
-	isAccepted := e.Verdict.working() || e.Verdict == Erred && c.blamesDeliveries()
-	return finding{Ended: e, isIgnored: c.isUnpaced(), skipsPacer: c.breaker.repeats(id, e.Verdict), isAccepted: isAccepted}
+// complete is the part of classify that is the same for a URL and a lane.
+func (f *finding) complete(c *control, id ID) {
+	f.RetryAfter = min(f.RetryAfter, maxHold)
+	f.isIgnored, f.skipsPacer = c.isUnpaced(), c.breaker.repeats(id, f.Verdict)
+	f.isAccepted = f.Verdict.working() || f.Verdict == Erred && c.blamesDeliveries()
 }
