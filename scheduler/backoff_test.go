@@ -141,6 +141,7 @@ func TestRetryAfterDoesNotUseUpTheAttempts(t *testing.T) {
 	})
 }
 
+// A receiver that sends a short Retry-After still gets as many attempts as it can take.
 func TestLimitWithRetryAfterIsUsedDespiteThePolicysDelays(t *testing.T) {
 	inBothForms(t, func(t *testing.T) {
 		for _, c := range []struct{ perSecond, sends int }{{2, 300}, {10, 2000}, {100, 5000}} {

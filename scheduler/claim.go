@@ -35,7 +35,8 @@ type Claim struct {
 	Payload ID
 	Bytes   int64
 
-	// Paced counts Bytes against the group's pace of 16 MiB a second, also if the copy is shared.
+	// Paced counts Bytes against the group's pace of 16 MiB a second, also if the copy is shared. The engine
+	// sets it for payloads above 16 KiB that go to a restricted endpoint, or that a customer replays singly.
 	Paced bool
 
 	// Handshake is only for Defer. The attempt needs a new connection, and too many handshakes wait

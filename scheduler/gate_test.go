@@ -8,6 +8,7 @@ import (
 // canceled ends an attempt without a request.
 func canceled(*sim, *simLane) (Verdict, time.Duration, time.Duration) { return NoVerdict, 0, 0 }
 
+// A delivery that ends without a request uses no rate, pace or probe.
 func TestAttemptWithoutRequestTakesNoPace(t *testing.T) {
 	for name, c := range map[string]struct {
 		receiver receiver

@@ -102,7 +102,8 @@ func TestRunningJobClosesBreaker(t *testing.T) {
 	}
 }
 
-// Fast URLs of many accounts turn slow together, and would fill every slot for two hours.
+// A slow job holds an ordinary slot for at most 30 s, or 60 s if its stream begins late. Fast URLs of many accounts
+// turn slow together, and would fill every slot for two hours.
 func TestLongAttemptsDoNotTakeTheSlotsOfShortOnes(t *testing.T) {
 	const turn, end = 10, 200
 	w := newSim(t, 1, Options{Slots: 200, LaneConcurrency: 20, InitialConcurrency: 20})

@@ -733,6 +733,8 @@ func (m *model) run(steps, checkEvery int) error {
 // tight has limits low enough for a small model to reach them.
 var tight = Options{LaneConcurrency: 5, InitialConcurrency: 5, HeadItems: 16, PageItems: 6, MemoryItems: 60, URLs: 3, PayloadBytes: 40, LongSlots: 6}
 
+// The scheduler starts each pending attempt once and never early, and loses none between memory and disk. A suspended
+// account starts no attempt, and loses no delivery.
 func TestEveryDeliveryIsStartedOnceAndNoneIsLost(t *testing.T) {
 	randtest.Check(t, func(t *rapid.T) {
 		small := rapid.IntRange(0, 1<<20)
@@ -747,8 +749,9 @@ func TestEveryDeliveryIsStartedOnceAndNoneIsLost(t *testing.T) {
 	})
 }
 
-// TestEveryDeliveryIsStartedOnceAtLength runs the model with long histories and does not shrink
-// failures. HAREPOST_SCHEDULER_STEPS sets the number of steps; HAREPOST_SEED repeats a history.
+// TestEveryDeliveryIsStartedOnceAtLength runs the model with long histories and does not shrink failures.
+// HAREPOST_SCHEDULER_STEPS sets the number of steps; HAREPOST_SEED repeats a history. No period may have more
+// attempts than its quota, unless the period lasts one second.
 func TestEveryDeliveryIsStartedOnceAtLength(t *testing.T) {
 	steps := randtest.Number(t, "HAREPOST_SCHEDULER_STEPS", 40_000)
 	seed := randtest.Seed(t)

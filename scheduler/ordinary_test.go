@@ -281,6 +281,7 @@ func TestPaceExpiresAMinuteAfterTheRefusals(t *testing.T) {
 	}
 }
 
+// A burst does not make a small server run its work twice.
 func TestSmallServerRunsItsWorkOnce(t *testing.T) {
 	for _, c := range []struct {
 		workers int

@@ -98,8 +98,9 @@ func receiverCases() []receiverCase {
 	)
 }
 
-// TestReceivers measures throughput and refusals for many kinds of receiver. With -v it prints a
-// Markdown table.
+// TestReceivers measures throughput and refusals for many kinds of receiver. With -v it prints a Markdown table. A
+// receiver with a limit must be offered little more than it accepts. Random failures must not slow a receiver down,
+// and a recovered receiver must get full speed within 30 s.
 //
 // Runs are random, and in the worst row one of 400 misses a bound. So one run per row may miss, and
 // the table shows the median. With -short, a row ends after its first run unless that run misses.

@@ -7,6 +7,7 @@ import (
 	"github.com/harepost/harepost/test/randtest"
 )
 
+// The scheduler finds a host's rate limit.
 func TestBurstOutlastsTheLimitOfItsHost(t *testing.T) {
 	inBothForms(t, func(t *testing.T) {
 		for name, c := range map[string]struct {

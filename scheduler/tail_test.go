@@ -62,6 +62,7 @@ func (w *pickyWorld) awaitGood() {
 	}
 }
 
+// Behind any number of deliveries that a receiver fails, one that it accepts arrives within 20 s.
 func TestGoodDeliveryPassesAnyNumberOfBadOnes(t *testing.T) {
 	stories := map[string]func(w *pickyWorld, bad int){
 		"immediately": func(w *pickyWorld, bad int) {
@@ -231,6 +232,7 @@ func TestDeadReceiverGetsOnlyProbesWhileDeliveriesArrive(t *testing.T) {
 	}
 }
 
+// While every attempt gets a 500, the open breaker allows first attempts, and retries only as probes.
 func TestRetriesWaitWhileEveryAttemptErrs(t *testing.T) {
 	w := newSim(t, 1, Options{})
 	w.attempts = 5

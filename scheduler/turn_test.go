@@ -108,6 +108,7 @@ func healthyBeside(t *testing.T, holes int, history bool, slots int) []int64 {
 	return healthy.waits
 }
 
+// Hanging destinations leave slots for a healthy lane, although it still shares the CPU and the disk with them.
 func TestBlackHolesDoNotDelayAHealthyLane(t *testing.T) {
 	for name, history := range map[string]bool{"never seen before": false, "well until now": true} {
 		t.Run(name, func(t *testing.T) {

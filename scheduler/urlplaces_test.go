@@ -35,6 +35,7 @@ func TestRemindersLeaveHalfOfThePlacesToDueWork(t *testing.T) {
 	}
 }
 
+// Delayed sends take no pause or limit from other paths of their host.
 func TestPauseRateAndRetryAfterConcernOnePathBesideReminders(t *testing.T) {
 	const paused, limited, refusing, healthy = 1, 2, 3, 4
 	u := newLaneWithReminders(t, 2*lanePlaces, tomorrow, picky(refuses(Throttled, 10*time.Minute), steady(workTime)))

@@ -9,9 +9,10 @@ import (
 	"github.com/harepost/harepost/test/randtest"
 )
 
-// TestWorlds runs random simulations with healthy and faulty receivers, limits, pauses, suspensions
-// and restarts. Besides the invariants in sim.started, it checks that healthy lanes do not wait
-// while a slot is free, and that everything is delivered after recovery.
+// TestWorlds runs random simulations with healthy and faulty receivers, limits, pauses, suspensions and restarts.
+// Besides the invariants in sim.started, it checks that healthy lanes do not wait while a slot is free, and that
+// everything is delivered after recovery. Rates, parallelism, pauses, suspensions, Retry-After and slot limits must
+// hold, whatever the receivers do. An open breaker allows only one probe at a time.
 //
 // HAREPOST_SCHEDULER_WORLDS sets the number of runs, and HAREPOST_SEED the first seed.
 func TestWorlds(t *testing.T) { playWorlds(t, 3, false) }
