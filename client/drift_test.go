@@ -47,7 +47,7 @@ var copies = map[string]map[string][]any{
 		"NamedApplication": {client.ApplicationName{}}, "NamedEndpoint": {client.EndpointName{}},
 	},
 	"../api/internal/svix/openapi.json": {
-		"App": {client.App{}}, "AppPatch": {client.AppChange{}}, "PortalAccess": {client.PortalLink{}}, "PortalAccessIn": {client.PortalOptions{}},
+		"App": {client.App{}}, "AppChange": {client.AppChange{}}, "PortalAccess": {client.PortalLink{}}, "PortalAccessIn": {client.PortalOptions{}},
 		"Endpoint": {client.Endpoint{}}, "EndpointIn": {client.Endpoint{}, client.EndpointOptions{}}, "EndpointPatch": {client.EndpointChange{}},
 		"EndpointHealth": {client.EndpointHealth{}}, "EventType": {client.EventType{}},
 		"Inbox": {client.Inbox{}}, "InboxPatch": {client.InboxChange{}}, "InboxRequest": {client.InboxRequest{}},

@@ -21,11 +21,7 @@ func (s setting[T]) route(e endpointArgs) remote.Route { return e.endpointRoute(
 
 // show prints the setting.
 func (s setting[T]) show(sh *terminal.Shell, api *remote.Session, e endpointArgs) error {
-	route := s.route(e)
-	if s.name == "oauth" || s.name == "mtls" { // before 0.12.0, their own routes have another shape
-		route = route.Sub("-config")
-	}
-	return view.Of(func(sh *terminal.Shell, v T) { s.print(sh, e, v) }).Show(sh, api, http.MethodGet, route, nil)
+	return view.Of(func(sh *terminal.Shell, v T) { s.print(sh, e, v) }).Show(sh, api, http.MethodGet, s.route(e), nil)
 }
 
 // change makes a request to the setting's route, and prints the setting afterwards.
