@@ -40,7 +40,9 @@
 //     address.
 //   - A response is never attributed to the wrong request. An idle connection is not reused if any
 //     data has arrived on it while it was idle, or if extra bytes followed its last response. A
-//     response is refused if the server sent it before receiving any byte of the request.
+//     response is refused if the server sent it before receiving any byte of the request. That last
+//     check needs Linux. On macOS and Windows, an attempt can get a wrong result if a faulty receiver
+//     sends an unrequested response on a keep-alive connection just as the next request is written.
 //   - A request is written at most twice, and only once if any byte of a response arrives. A stale
 //     idle connection is replaced before the first byte is written. The second request uses a new
 //     connection, within the same deadline, and sets Timing.Resent. The request is resent, whatever

@@ -13,7 +13,8 @@ import (
 )
 
 // machineConfig returns the name resolution settings of this machine.
-// Windows has no resolv.conf, and its hosts file does not list localhost.
+// Windows has no resolv.conf, and its hosts file does not list localhost. The servers come from
+// the network adapters, without a search list.
 func machineConfig() *systemConfig {
 	s := newSystemConfig("", filepath.Join(cmp.Or(os.Getenv("SystemRoot"), `C:\Windows`), `System32\drivers\etc\hosts`))
 	s.supplement = func() {

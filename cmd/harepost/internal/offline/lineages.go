@@ -17,7 +17,11 @@ type LineagesCmd struct {
 
 // Help returns the text that kong shows below the usage line.
 func (c *LineagesCmd) Help() string {
-	return `Every restore begins a new lineage in the backup target, and a server deletes only in its own. These commands need no server. A bucket is read with the credentials, region and endpoint of the AWS_ variables.`
+	return `Every restore begins a new lineage in the backup target, and a server deletes only in its own. A lineage also begins if a second server starts on a copy of the volume, or if the volume is reset to a snapshot. Each lineage starts with a full backup, and the original lineage has the id "first".
+
+As long as each lineage continues where the previous lineage ended, restore finds the newest data by itself. The history forks if you go back to an earlier time, restore the same data twice, or let the original server continue after a restore. The commands restore and check then need --lineage, until you delete the lineage that you have abandoned.
+
+These commands need no server. A bucket is read with the credentials, region and endpoint of the AWS_ variables.`
 }
 
 type lineagesFlags struct {

@@ -39,6 +39,8 @@ func (c *RestoreCmd) Help() string {
 
 If a target has the backups of several stores, or a fork in their history, restore lists the choices and asks you to name one. If a part of the continuous backup is missing or damaged, restore fails, and prints the --at that restores the data up to that gap. With --copy, or if only the last, unconfirmed part is damaged, it restores up to the gap and warns; --json has that as restored.gap. After a crash, it cannot notice that the last ten seconds are missing. A failing bucket is retried for ten minutes.
 
+With --at, restore also warns if the data ends before that time. That happens if another backup timeline has that time, or if content was erased before its upload.
+
 Run restore as the server's user, or as root if DIR exists and belongs to that user. Then run "harepost serve --data-dir DIR", with the original --encryption-key-file if there was one. Deliveries that are pending in the restored data are sent again. For a drill or a search beside the running original, use --copy. The statistics start empty.
 
 Like the server, restore takes a bucket's settings from the first source that exists:
@@ -51,7 +53,9 @@ Like the server, restore takes a bucket's settings from the first source that ex
     addressing   ?addressing=virtual or path; virtual for Amazon, Google,
                  Alibaba and Tencent, and path for others
     encryption   ?sse=AES256, or ?sse=aws:kms with &sse-kms-key-id=ID
-    CA, proxy    AWS_CA_BUNDLE, HTTPS_PROXY; no --egress- flag applies`
+    CA, proxy    AWS_CA_BUNDLE, HTTPS_PROXY; no --egress- flag applies
+
+The endpoint may have a path. Virtual addressing calls https://BUCKET.HOST, and path addressing calls https://HOST/BUCKET. Not every service can be asked for a bucket's region.`
 }
 
 // Run creates a data directory from the backup.

@@ -17,7 +17,7 @@ import (
 
 // reasons explain the API's words for why a message waits, or was skipped.
 var reasons = map[string]string{
-	"due":         "its planned time has not come",
+	"due":         "it waits for the time of its next attempt",
 	"turn":        "others are ahead",
 	"concurrency": "the endpoint is at its limit of attempts in flight",
 	"rate":        "the endpoint is at its rate limit",

@@ -119,7 +119,7 @@ func (r *report) adviseRemoval(f filler, otherwise string) (advice, command stri
 	if f == byDeadLetters {
 		return fmt.Sprintf("Dead letters take %s. Replay or purge them, or %s.", phrase.Bytes(r.sizes.Dead), otherwise), condition.Command("dead-letters purge --help")
 	}
-	return fmt.Sprintf("Pending deliveries take %s, and need more than as much again to finish. Repair their receivers or cancel them, or %s.",
+	return fmt.Sprintf("Pending deliveries take %s, and need over twice that space while they finish. Repair their receivers or cancel them, or %s.",
 		phrase.Bytes(r.sizes.Pending), otherwise), condition.Command("destinations list")
 }
 
