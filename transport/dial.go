@@ -192,20 +192,30 @@ func sameAddress(res *Result) []netip.Addr {
 	return []netip.Addr{res.RemoteIP}
 }
 
-// open connects to one of addrs and does the TLS handshake. If that gets no response, it tries a
-// shorter offer, and if it is refused, a wider one.
+// open connects to one of addrs and does the TLS handshake. If that is refused, it tries a wider offer.
+//
+// Some firewalls drop a ClientHello of two packets in silence. So after a hello without a response, the next
+// gets half of the time, and a short one the rest. Any other has all the time, because a host may just be slow.
 func (d *dialer) open(dest destination, addrs []netip.Addr, protocols []string, req *Request, res *Result) (*conn, *fault) {
-	var known quirks
+	var known, doubt quirks
 	if dest.tls {
 		known = d.protocols.quirks(dest, time.Now())
 	}
-	c, f, refused := d.openAsKnown(dest, addrs, protocols, known, req, res)
-	if f == faultTLSSilent && known.sendsLongHello() {
+	isLong := dest.tls && known.sendsLongHello()
+	if isLong && d.tls.ignoresLongHello.get(dest) {
+		doubt = doubtsLongHello
+	}
+	c, f, refused := d.openAsKnown(dest, addrs, protocols, known|doubt, req, res)
+	isIgnored := isLong && f == faultTLSSilent
+	if isIgnored && doubt != 0 {
 		known |= shortHello
 		c, f, refused = d.openOnce(dest, sameAddress(res), protocols, known, req, res)
-		if f == nil || f == faultNotHTTP1 || refused { // the short hello has arrived
+		if isIgnored = f == nil || f == faultNotHTTP1 || refused; isIgnored { // the short hello has arrived
 			d.protocols.addQuirks(dest, shortHello, time.Now())
 		}
+	}
+	if isIgnored != (doubt != 0) {
+		d.tls.ignoresLongHello.change(dest, func(bool) bool { return isIgnored })
 	}
 	if !refused || known&legacyTLS != 0 {
 		return c, f

@@ -17,7 +17,8 @@ type handshaker struct {
 	cpu      *cpuQueue
 	legacy   bool // Options.LegacyTLS
 
-	usesMLKEM hostMemo[bool]
+	usesMLKEM        hostMemo[bool]
+	ignoresLongHello hostMemo[bool] // the last one got no response, and no short one has failed since
 }
 
 func newHandshaker(o Options) *handshaker {
@@ -42,7 +43,7 @@ func (h *handshaker) handshake(c *conn, req *Request, deadline time.Time, protoc
 		config.VerifyConnection = c.trust.verifyCurrent
 	}
 	s := &steppedSocket{socket: c.socket, trust: c.trust, queue: h.cpu, deadline: deadline}
-	if q.sendsLongHello() {
+	if q&doubtsLongHello != 0 {
 		s.reserved = time.Until(deadline) / 2
 		s.deadline = deadline.Add(-s.reserved)
 	}

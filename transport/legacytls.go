@@ -27,7 +27,8 @@ const (
 
 	quirkKinds = iota // that a protocolSet remembers
 
-	expectsMLKEM quirks = 1 << quirkKinds // see postquantum.go
+	expectsMLKEM    quirks = 1 << quirkKinds   // see postquantum.go
+	doubtsLongHello        = expectsMLKEM << 1 // keep half of the time for a short hello; see dialer.open
 )
 
 // sendsLongHello reports whether the ClientHello has the post-quantum key share.

@@ -137,6 +137,9 @@ func TestReceiverBehindAFirewallThatDropsALongHelloIsReached(t *testing.T) {
 	for req.Timeout = 100 * time.Millisecond; ; req.Timeout *= 2 { // a busy machine needs longer
 		tr = open(t, trust(ca))
 		if res := do(tr, req); res.Outcome == Delivered {
+			t.Fatal("the first long hello has not had the whole timeout, which a slow host needs")
+		}
+		if res := do(tr, req); res.Outcome == Delivered {
 			break
 		} else if req.Timeout > 3*time.Second {
 			t.Fatal(res.Error())
@@ -152,9 +155,11 @@ func TestReceiverBehindAFirewallThatDropsALongHelloIsReached(t *testing.T) {
 func TestSilenceAfterEveryHelloAdvisesNoLongerTimeoutAndIsNotRemembered(t *testing.T) {
 	t.Parallel()
 	tr, addr := open(t), receiver(t, discard)
-	res := timeOut(t, tr, overTLS(to(addr, "POST", "/", "{}")), faultTLSSilent)
-	if res.Code != CodeTimeout || res.TimedOut || !strings.Contains(res.Detail, "firewall") {
-		t.Errorf("got %q; blames the timeout: %t", res.Error(), res.TimedOut)
+	for range 2 { // the second also tries the short hello
+		res := timeOut(t, tr, overTLS(to(addr, "POST", "/", "{}")), faultTLSSilent)
+		if res.Code != CodeTimeout || res.TimedOut || !strings.Contains(res.Detail, "firewall") {
+			t.Errorf("got %q; blames the timeout: %t", res.Error(), res.TimedOut)
+		}
 	}
 	if q := tr.dialer.protocols.quirks(destination{host: "127.0.0.1", port: addr.Port(), tls: true}, time.Now()); q != 0 {
 		t.Errorf("silence has lowered later offers: %b", q)
