@@ -29,6 +29,7 @@ type Rules struct {
 	MaxChars     int
 	PrivateNames []string
 	Trusted      bool // accept IP addresses, private names, http and any port; the address guard still applies
+	AllowsMask   bool // for a URL that cannot have been read from the API, as a script's
 
 	cache targetCache
 }
@@ -93,7 +94,7 @@ func (p *parts) target(rules *Rules) (Target, error) {
 	if len(t.URL) > rules.MaxChars && utf8.RuneCountInString(t.URL) > rules.MaxChars {
 		return Target{}, rules.errTooLong()
 	}
-	if strings.Contains(p.rest, weburl.Masked) {
+	if !rules.AllowsMask && weburl.HasMask(p.rest) {
 		return Target{}, errMasked
 	}
 	t.URI = requestURI(p.rest)

@@ -4,6 +4,7 @@ import (
 	"iter"
 	"net/url"
 	"regexp"
+	"slices"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -21,6 +22,11 @@ const (
 var (
 	word = regexp.MustCompile(`^\p{Lu}?[\p{Ll}\p{Lo}]{1,19}(\p{Lu}\p{Ll}{2,14})*$`)
 
+	mask = regexp.MustCompile(`(^|[^*])\*{3}([^*]|$)`)
+
+	// wholeID matches a UUID or another id within a secret. It also matches an escape, which is no part of either.
+	wholeID = regexp.MustCompile(`(?i)%[0-9a-f]{2}|[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}|[0-9a-z]{16,}`)
+
 	// A parameter with such a name is a secret at any length.
 	secretName = regexp.MustCompile(`(?i)token|secret|signature|hmac|passw|credential|authoriz|(api|access|auth|subscription).?key|^(auth|key|code|sig|pass|pwd|jwt)$`)
 )
@@ -28,20 +34,32 @@ var (
 // HideSecrets returns a URL, or a part of one, as a caller sees it that may not see credentials.
 func HideSecrets(url string) string { return HideUnknown(url, "") }
 
-// HideUnknown is HideSecrets, but leaves each secret that a text contains whole. So the text can be
-// searched for in the result, and no search for a part of a secret reveals it.
+// HideUnknown is HideSecrets, but leaves each secret, or each id within one, that a text contains whole. So
+// the text can be searched for in the result, and no search for a part of a secret reveals the rest.
 func HideUnknown(url, known string) string {
 	var shown []byte
 	done := 0
 	for start, secret := range secrets(url) {
 		if !strings.Contains(known, secret) {
-			shown, done = append(append(shown, url[done:start]...), masked(secret)...), start+len(secret)
+			shown, done = append(append(shown, url[done:start]...), maskedAround(known, secret)...), start+len(secret)
 		}
 	}
 	if done == 0 {
 		return url
 	}
 	return string(shown) + url[done:]
+}
+
+// maskedAround is masked, but leaves an id that a text contains, such as the UUID of order_UUID.json.
+func maskedAround(known, secret string) string {
+	if len(known) >= minSecretBytes {
+		for _, id := range wholeID.FindAllString(secret, -1) {
+			if len(id) >= minSecretBytes && strings.Contains(known, id) {
+				return Masked + id + Masked
+			}
+		}
+	}
+	return masked(secret)
 }
 
 // maxURLsInText bounds the passes over a text. The secrets of later URLs are hidden only within those.
@@ -74,14 +92,13 @@ func HideInText(text, source string) string {
 	return addressInText.ReplaceAllStringFunc(text, HideSecrets)
 }
 
-// Unmask returns the first stored URL that HideSecrets shows as given, or else given.
+// Unmask returns the stored URL that HideSecrets shows as given. If none or several are shown so, it returns given.
 func Unmask(given string, stored ...string) string {
-	for _, url := range stored {
-		if HideSecrets(url) == given {
-			return url
-		}
+	shown := slices.DeleteFunc(slices.Clone(stored), func(url string) bool { return HideSecrets(url) != given })
+	if shown = slices.Compact(shown); len(shown) != 1 {
+		return given
 	}
-	return given
+	return shown[0]
 }
 
 // secrets yields the secrets of a URL with their offsets, in order.
@@ -141,5 +158,8 @@ func masked(secret string) string {
 	if escape := strings.LastIndexByte(secret, '%'); escape >= 0 {
 		start = min(max(start, escape+len("%2F")), len(secret))
 	}
-	return strings.ToValidUTF8(head+Masked+secret[start:], "")
+	return strings.ToValidUTF8(strings.TrimRight(head, "*")+Masked+strings.TrimLeft(secret[start:], "*"), "")
 }
+
+// HasMask reports whether a part of a URL has a mask. More stars are a user's own, as in a card's number.
+func HasMask(text string) bool { return strings.Contains(text, Masked) && mask.MatchString(text) }

@@ -45,7 +45,8 @@ func TestNoSearchRevealsPartOfARandomToken(t *testing.T) {
 		}
 		url := "https://example.com" + []string{"/hooks/", "/hook?a=1&b="}[i%2] + string(token)
 		finds := func(text string) bool { return strings.Contains(HideUnknown(url, text), text) }
-		if !finds(url) || !finds(string(token)) || !finds(HideSecrets(url)) || finds(url[:len(url)-1]) || finds(string(token[:5])) || finds(string(token[1:])) {
+		part := strings.Trim(string(token), "-_")[1:] // without a separator at its end, the token is still a whole id
+		if !finds(url) || !finds(string(token)) || !finds(HideSecrets(url)) || finds(url[:len(url)-1]) || finds(string(token[:5])) || finds(part) {
 			t.Fatalf("%s is shown as %s", url, HideSecrets(url))
 		}
 	}
@@ -64,5 +65,30 @@ func TestSecretsThatAReceiverHasEncoded(t *testing.T) {
 		`{"b":"Ab3dx9Kq2\/Lm8Zp+Vw1Yt6Rn0Hc"}`:                                     `{"b":"Ab3d***n0Hc"}`,
 	} {
 		must.Equal(t, text, HideInText(text, source), want)
+	}
+}
+
+func TestWholeIDIsFoundInsideALongerValue(t *testing.T) {
+	for _, id := range []string{"0b8f6c1e-5d0a-4a57-9d57-6c1f0f3b7a21", "3NqXb2Lk9ZpL2mN4vB6cR8tY"} {
+		for _, rest := range []string{"/b/ID.json", "/c/order_ID", "/d/ID:cancel", "/e?ref=shop:ID", "/f?u=orders%2FID", "/g/ID_x7Kq9ZpL2mN4"} {
+			url := "https://example.com" + strings.Replace(rest, "ID", id, 1)
+			finds := func(text string) bool { return strings.Contains(HideUnknown(url, text), text) }
+			must.Equal(t, url+" by the id, by its start, and by more", []bool{finds(id), finds(id[:20]), finds(id + "_x")}, []bool{true, false, false})
+		}
+	}
+}
+
+func TestMaskOfSeveralURLsStandsForNone(t *testing.T) {
+	const run, done, shown = "https://example.com/f?code=run", "https://example.com/f?code=done", "https://example.com/f?code=***"
+	must.Equal(t, "two URLs", Unmask(shown, run, done), shown)
+	must.Equal(t, "one URL twice", Unmask(shown, run, run), run)
+}
+
+func TestMaskHasExactlyThreeStars(t *testing.T) {
+	for url, want := range map[string]bool{
+		"/a?b=***": true, "/x7Kq***1wAs/b": true, "/sms?text=Card+****1234": false, "/a**b": false,
+		HideSecrets("/x7K*9ZpL2mN4vB6cR8tY*wAs"): true, HideSecrets("/x7Kq9ZpL2mN4vB6cR8tY1wAs"): true,
+	} {
+		must.Equal(t, url, HasMask(url), want)
 	}
 }

@@ -132,15 +132,15 @@ func TestChangedURLIsRestrictedAndTakesNoCredential(t *testing.T) {
 	app, own, other, tokens := org.NewApp(), svixuser.NewReceiver(t, 200), svixuser.NewReceiver(t, 200), newTokenServer(t)
 	ep := app.NewEndpoint(strings.Replace(own.URL, "//", "//user:password@", 1), `"headers":{"X-Key":"hush"}`)
 	ep.Put("/oauth", `{%s}`, tokens.members()).Is(204)
-	setScript(ep, `w.url = %q + "?to=" + w.payload.invoice`, other.URL)
+	setScript(ep, `w.url = %q + "?to=***" + w.payload.invoice`, other.URL)
 	app.Send("a").AwaitAttempts(1).Only().Has(`{"cause":"address_blocked"}`) // although the endpoint may reach loopback
 	other.Got()
 
 	s.restart("--portal-egress-allow=127.0.0.0/8")
 	msg := app.Send("a")
 	got := other.Await(1).SignedBy(ep.Secret())
-	must.Equal(t, "request", []string{got.URL.RawQuery, got.Header.Get("Authorization"), got.Header.Get("X-Key")}, []string{"to=in_1", "", ""})
-	msg.AwaitAttempts(1).Only().Has(`{"url":%q}`, other.URL+"?to=in_1")
+	must.Equal(t, "request", []string{got.URL.RawQuery, got.Header.Get("Authorization"), got.Header.Get("X-Key")}, []string{"to=***in_1", "", ""})
+	msg.AwaitAttempts(1).Only().Has(`{"url":%q}`, other.URL+"?to=***in_1")
 	msg.As(app.CustomerToken(`"readOnly":true`)).AwaitAttempts(1).Only().Has(`{"url":"***"}`)
 	own.Got()
 }

@@ -74,7 +74,7 @@ type Output struct {
 // OwnerOf returns an application's name for the scheduler, the transport and the pool of scripts.
 func OwnerOf(app fanout.ID) uint64 { return max(xxhash.Sum64(app[:]), 1) }
 
-var anyURL = &targeturl.Rules{Trusted: true, MaxChars: maxURLChars}
+var anyURL = &targeturl.Rules{Trusted: true, AllowsMask: true, MaxChars: maxURLChars}
 
 // Apply runs the script. It has the errors of [script.Pool.Run].
 func (t *Transformer) Apply(stop <-chan struct{}, in *Input) (out Output, err error) {
