@@ -42,6 +42,10 @@ func TestServeRefusesAVariableThatNoCommandReads(t *testing.T) {
 		"HAREPOST_MASTER_KEY=hush":   "",
 		"HAREPOST_S3_BUCKET=hush":    "",
 		"HAREPOST_DATABASE_URL=hush": "",
+		"HAREPOST_KEYS_FILE=hush":    "",
+		"HAREPOST_BACKUPDIR=hush":    "",
+		"HAREPOST_PEERS=hush":        "",
+		"HAREPOST_OUTBOX_URL=hush":   "",
 
 		// These resemble the variables of a service.
 		"HAREPOST_PORT=8080":    "",

@@ -51,8 +51,10 @@ func checkVariables(sh *terminal.Shell, grammar any, command *kong.Node) error {
 	return errors.Join(mistakes...)
 }
 
-// foreignSetting matches the words that other servers have for an address, for storage and for encryption.
-var foreignSetting = regexp.MustCompile(`(?i)(^|_)(HOST|PORT|ADDRESS|BIND|SSL|PASSWORD|DATABASE|DB|STORAGE|BUCKET|S3|RETAIN|MASTER|ENCRYPT\w*)(_|$)|^KEY_?FILE$`)
+// foreignSetting matches the words that other servers have for an address, storage, encryption, peers and sources.
+var foreignSetting = regexp.MustCompile(`(?i)^(BACKUP|CERT|TLS|DATAPATH)|^KEYS?_?(FILE|PATH)$|(^|_)(` +
+	`HOST|PORT|ADDRESS|BIND|SSL|PASSWORD|DATABASE|DB|STORAGE|BUCKET|S3|RETAIN|MASTER|ENCRYPT\w*|` +
+	`PEERS?|RAFT|SEEDS|OUTBOX|POSTGRES|NATS|DSN|ALERTS?|(ALLOW|WHITE)LIST)(_|$)`)
 
 // mayBeSetting reports whether a name may be a guess at one of the server's settings. Other names, such as
 // VERSION or WEBHOOK_SECRET, belong to a deployment or an application that shares the environment.
