@@ -155,8 +155,7 @@ test("a new URL is applied once after a lost response, and a postponement has no
   await visit(page, "/deliveries/change");
   await field(page, "Old URL begins with").fill(`${url}/api`);
   await field(page, "New URL begins with").fill(`${url}/api/v2`);
-  await field(page, "Next attempt").selectOption("Now");
-  await field(page, "Deliveries per second").waitFor();
+  await field(page, "Deliveries per second").waitFor(); // a backlog may be due at the new URL
   await field(page, "Next attempt").selectOption("At a chosen time");
   await field(page, "Your local time").fill(new Date(Date.now() + 30 * 86_400_000).toISOString().slice(0, 10));
   await button(page, "Count first").click();

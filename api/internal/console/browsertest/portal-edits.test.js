@@ -69,6 +69,14 @@ test("an action that destroys something says what, before it happens", async (t)
   await press(page, "Save");
   await see(dialog(page), "already has Authorization with a hidden value");
   await screenshot(page, "portal-header-twin");
+  await field(page, "Name").fill("X-Other");
+  await press(page, "Save");
+  await dialog(page).waitFor({ state: "detached" });
+  await press(page, "Add header");
+  await field(page, "Name").fill("authorization ");
+  await field(page, "Value").fill("Bearer new");
+  await press(page, "Save");
+  await see(dialog(page), "already has Authorization with a hidden value");
   await send();
   assert.equal(receiver.requests.at(-1).headers.authorization, "Bearer old");
   await press(page, "Save");

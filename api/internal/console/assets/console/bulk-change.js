@@ -60,12 +60,12 @@ function readChange({ from = "", to = "", headers = "", removed = "", when, not_
 }
 
 /**
- * Reports whether a change makes deliveries due. Any other has no rate, because it must reach each delivery
- * before that is sent as it was.
+ * Reports whether a change makes deliveries due, as a move does to a backlog behind a pause. Any other has
+ * no rate, because it must reach each delivery before that is sent as it was.
  * @param {Record<string, string>} values
  */
-function makesDue({ when, not_before, replay }) {
-  return when === "at" ? Date.parse(not_before) <= Date.now() : when === "now" || Boolean(replay);
+function makesDue({ when, not_before, replay, to }) {
+  return when === "at" ? Date.parse(not_before) <= Date.now() : when === "now" || Boolean(replay) || Boolean(to);
 }
 
 function receiverFields() {

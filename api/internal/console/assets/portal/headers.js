@@ -33,10 +33,12 @@ async function edit(endpoint, old) {
     const twin = (await loadHeaders(endpoint)).find((header) => header.name.toLowerCase() === name.toLowerCase());
     return { header: twin ?? old };
   }
-  const save = changeSaver({ header: old }, readTwin, ({ header }) => `Nothing was saved, because the endpoint already has ${header.name} with ` +
-    `${header.value === undefined ? "a hidden value" : `the value ${header.value}`}. Save again to replace that value permanently.`);
+  const explain = ({ header }) => `Nothing was saved, because the endpoint already has ${header.name} with ` +
+    `${header.value === undefined ? "a hidden value" : `the value ${header.value}`}. Save again to replace that value permanently.`;
+  let save;
   async function onSubmit({ name: typed, value }) {
     if (value === old?.value) return;
+    if (name?.toLowerCase() !== typed.trim().toLowerCase()) save = changeSaver({ header: old }, readTwin, explain);
     name = typed.trim();
     await save({ header: { name, value } }, () => app.patch(routeOf(endpoint), { headers: { [name]: value } }));
   }

@@ -88,6 +88,7 @@ function readSend(values) {
   const [target, headers, options] = [values.target.trim(), readHeaders(values.headers), readOptions(values.options)];
   const [queue, credential] = [values.queue, values.credential].map((name) => name.trim() || undefined);
   const delivery = { ...options.delivery, ...(values.timeout && { timeout_ms: Math.round(Number(values.timeout) * 1000) }) };
+  if (delivery.max_attempts) delivery.attempts_source = "account"; // also if the number is the default's
   return { ...options, delivery, target, method: values.method, headers, body: values.body, queue, credential, sign: "sign" in values };
 }
 
