@@ -188,6 +188,9 @@ func TestCopiesKeepTheDefaultAttempts(t *testing.T) {
 	s.do("PUT", "/v1/schedules/a", key, strings.ReplaceAll(shown.body, `"POST"`, `"PUT"`)).wantParts(200, unnamed, `"attempts_source":"server","timeout_source":"server"`)
 	run := s.do("POST", "/v1/schedules/a/run", key, "").want(202)["queue_id"].(string)
 	s.do("GET", "/v1/deliveries/"+run, key, "").wantParts(200, `"attempts_source":"server"`, `"next_run_at":"`)
+	queued := s.do("PUT", "/v1/schedules/a", key, strings.Replace(shown.body, `"send":{`, `"send":{"queue":"a",`, 1))
+	queued.wantParts(200, `"delivery":{"attempts_source":"server","max_attempts":10`)
+	s.do("PUT", "/v1/schedules/a", key, strings.Replace(queued.body, `"queue":"a",`, "", 1)).wantParts(200, unnamed)
 	s.do("PATCH", "/v1/schedules/a", key, `{"send_change":{"delivery":{"max_attempts":25}}}`).wantParts(200, `"delivery":{"max_attempts":25`)
 }
 

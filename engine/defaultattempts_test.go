@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/harepost/harepost/engine/condition"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/test/harnesstest"
 	"github.com/harepost/harepost/test/must"
@@ -237,6 +238,28 @@ func TestRunOutlastsAnOutageUntilTheNextRunIsDue(t *testing.T) {
 			}, func(o *Options) { o.BreakerFailures = -1 })
 		})
 	}
+}
+
+func TestStretchedDelayDoesNotPassTheExpiry(t *testing.T) {
+	for body, want := range map[string]string{hangsTimes(3): "delivered after 4", timesOut: "dead_letter after 5"} {
+		t.Run(want, func(t *testing.T) {
+			withCompany(t, func(c *company) {
+				c.submit(body, byDefault, func(s *Send) { s.ExpiresAt = time.Now().Add(15 * time.Minute) })
+				must.Equal(c.t, "the send", resultOf(c.awaitEnd()), want)
+			})
+		})
+	}
+}
+
+func TestRareScheduleIsFailingLongBeforeItsRunIsGivenUp(t *testing.T) {
+	withCompany(t, func(c *company) {
+		c.schedule("@monthly", badGateway)
+		succeeds(c.t)(c.e.Schedules().RunNow(c.t.Context(), c.a, "job"))
+		synctest.Sleep(3 * time.Minute)
+		must.Equal(c.t, "warnings during a deploy", len(c.conditionsOf(condition.ScheduleFailing)), 0)
+		synctest.Sleep(3 * time.Minute)
+		must.Equal(c.t, "warnings later", len(c.conditionsOf(condition.ScheduleFailing)), 1)
+	})
 }
 
 func TestSendsAndSchedulesHaveExactNumbersUntilEveryNodeIsUpgraded(t *testing.T) {

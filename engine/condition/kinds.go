@@ -427,8 +427,8 @@ var (
 		"Run the schedule now, if the missed work is still needed."})
 
 	// ScheduleFailing is raised when a schedule has, since its last delivered run, one run that has failed
-	// permanently, or three that are due and still undelivered. A run does not count while its first attempt
-	// is running.
+	// permanently or for five minutes, or three that are due and still undelivered. A run does not count while
+	// its first attempt is running.
 	ScheduleFailing = declare(Kind{"schedule_failing", Warning, Account, false, "schedule", "Schedule failing",
 		"Read why its last run has failed, remove the cause, and then run the schedule."})
 )

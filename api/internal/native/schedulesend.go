@@ -37,7 +37,7 @@ func (h *Handlers) readScheduledSend(c *web.Call, q *scheduleRequest) (*engine.S
 	}
 	r := h.Sends.Acquire(c.Account, text)
 	defer r.Release()
-	r.StoredURLs = sendreq.URLsOf(&source)
+	r.StoredURLs, r.StoredAttempts = sendreq.URLsOf(&source), source.Policy.MaxAttempts
 	settings, now := q.old.Settings, h.Engine.Now()
 	q.applyTo(&settings)
 	delay, err := r.DecodeScheduled(now, sendreq.JobTimeout(settings.Cron, settings.Zone, now))

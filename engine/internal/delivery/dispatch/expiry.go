@@ -3,6 +3,7 @@ package dispatch
 import (
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/delivery"
@@ -34,6 +35,16 @@ func (w *attempter) expired() *ending {
 		}
 	}
 	return end
+}
+
+// beforeExpiry returns due, or half of the time that is left if the send would expire first. It is for a
+// delay that the server has stretched, which must not cost the send its remaining attempts.
+func (w *attempter) beforeExpiry(now, due time.Time) time.Time {
+	end := time.UnixMilli(w.record.ExpiresAt)
+	if !w.canExpire() || due.Before(end) {
+		return due
+	}
+	return now.Add(max(end.Sub(now)/2, time.Second)).Truncate(time.Millisecond)
 }
 
 // expireEarly follows the result of a failed attempt with the send's expiry, if the retry would come

@@ -22,6 +22,9 @@ const (
 	// runs leave its list long before they use up their attempts.
 	failingRuns = 3
 
+	// failingAfter is longer than a deploy. The run of a rare schedule is retried for hours before it is given up.
+	failingAfter = 5 * time.Minute
+
 	maxRunDelay = time.Minute    // a run that has waited longer is late
 	missedFor   = 24 * time.Hour // how long a missed run is reported
 
@@ -166,12 +169,12 @@ func makeUpRun(recent []record.Run) int {
 }
 
 // failedRuns returns the planned times of the runs after the last that was delivered, newest first,
-// if one of them was given up or failingRuns are overdue.
+// if one of them was given up or has failed for failingAfter, or if failingRuns are overdue.
 func (s *Service) failedRuns(a account.ID, v *record.Schedule) (planned []time.Time, err error) {
 	if v.NextAt.IsZero() {
 		return nil, nil
 	}
-	givenUp := false
+	givenUp, retriedSince := false, time.Time{}
 	for _, r := range listedRuns(v) {
 		status, err := s.statusOf(a, r.Delivery)
 		if err != nil {
@@ -185,11 +188,14 @@ func (s *Service) failedRuns(a account.ID, v *record.Schedule) (planned []time.T
 		if status != 0 && status != delivery.Canceled && !isInFirstAttempt {
 			planned, givenUp = append(planned, r.PlannedAt), givenUp || status.Dead()
 		}
+		if status == delivery.Retrying {
+			retriedSince = r.PlannedAt
+		}
 	}
 	if givenUp {
 		return planned, nil
 	}
-	if len(planned) < failingRuns {
+	if len(planned) < failingRuns && retriedSince.IsZero() {
 		return nil, nil
 	}
 	send, err := catalog.ObjectsOf(s.catalog, record.ScheduledSends).Get(a, v.ID)
@@ -197,7 +203,8 @@ func (s *Service) failedRuns(a account.ID, v *record.Schedule) (planned []time.T
 		return nil, nil
 	}
 	due := s.core.Now().Add(-time.Duration(send.DelayMillis) * time.Millisecond)
-	if planned = slices.DeleteFunc(planned, due.Before); err != nil || len(planned) < failingRuns {
+	hasFailedLong := !retriedSince.IsZero() && due.Sub(retriedSince) >= failingAfter
+	if planned = slices.DeleteFunc(planned, due.Before); err != nil || len(planned) < failingRuns && !hasFailedLong {
 		return nil, err
 	}
 	return planned, nil
