@@ -22,6 +22,8 @@ func TestSearchReadsABodyAsItsHeadersDescribeIt(t *testing.T) {
 		{"payload=%7B%22customer_id%22%3A421%7D", form + "; charset=utf-8", ""},
 		{"a%40b", "text/plain", ""},
 		{"{\"city\":\"K\xf6ln\"}", "application/json; charset=iso-8859-1", ""},
+		{"name: Müller", "text/plain; charset=iso-8859-1", ""}, // as /v1/send stores a string, whatever its header says
+		{"<a>order-7</a>", "text/xml; charset=utf-16", ""},
 		{packed.String(), "application/json", "gzip"},
 	}
 	for name, change := range map[string]func(*Options){"plain": nil, "encrypted": func(o *Options) { o.Keyring = benchKeyring(t) }} {
@@ -36,7 +38,7 @@ func TestSearchReadsABodyAsItsHeadersDescribeIt(t *testing.T) {
 		}
 		for text, want := range map[string][2]int{ // sends and messages; a message has no Content-Encoding
 			"+15550100": {1, 1}, "ann@shop.example": {1, 1}, "ann%40shop": {1, 1}, "JÜRGEN ROTH": {1, 1}, `"customer_id": 421`: {1, 1},
-			`"customer_id": 42`: {}, "a@b": {}, "KÖLN": {1, 1}, "zipped-7": {1, 0},
+			`"customer_id": 42`: {}, "a@b": {}, "KÖLN": {1, 1}, "Müller": {1, 1}, "order-7": {1, 1}, "zipped-7": {1, 0},
 		} {
 			found, _, err := s.e.History().Search(t.Context(), s.a, s.app, fanout.Filter{}, fanout.Search{Text: text}, fanout.Cursor[fanout.ID]{Limit: 10})
 			s.check(err)

@@ -22,16 +22,22 @@ type story struct {
 	messages []fanout.ID // without the test events
 }
 
+func storyOptions(o *Options) {
+	o.BreakerFailures, o.Events, o.FanOut.RetrySchedule = -1, EventOptions{}, []time.Duration{20 * time.Second}
+}
+
 func newStory(t *testing.T) *story {
-	s := &story{company: newCompany(t, false, func(o *Options) {
-		o.BreakerFailures, o.Events, o.FanOut.RetrySchedule = -1, EventOptions{}, []time.Duration{20 * time.Second}
-	})}
+	s := &story{company: newCompany(t, false, storyOptions)}
+	s.setUp()
+	return s
+}
+
+func (s *story) setUp() {
 	for _, name := range []string{"order.paid", "other"} {
-		_, err := s.e.Catalog().CreateEventType(t.Context(), s.a, fanout.EventType{Name: name})
+		_, err := s.e.Catalog().CreateEventType(s.t.Context(), s.a, fanout.EventType{Name: name})
 		s.check(err)
 	}
-	s.ep = s.addEndpoint(fanout.Endpoint{Target: targetOf(t, clinicHost+"/")})
-	return s
+	s.ep = s.addEndpoint(fanout.Endpoint{Target: targetOf(s.t, clinicHost+"/")})
 }
 
 func (s *story) subscribe(types ...string) {
@@ -272,7 +278,58 @@ func TestDestinationWithFiguresIsListedAfterARestart(t *testing.T) {
 		}
 		must.Equal(t, "all", fmt.Sprint(names(0)), "[http://127.0.0.1:11 http://127.0.0.1:12]")
 		must.Equal(t, "failing", fmt.Sprint(names(FailingDestination)), "[http://127.0.0.1:12]")
+		for ref, want := range map[DestinationRef]int{{Host: "127.0.0.1"}: 2, {Host: "127.0.0.1", Port: 11}: 1} {
+			found, err := c.e.Destinations().Matching(c.a, ref)
+			c.check(err)
+			must.Equal(t, fmt.Sprint("the destinations of ", ref), len(found), want)
+			must.Equal(t, "the first", found[0].Name.Text, "http://127.0.0.1:11")
+		}
 		synctest.Sleep(time.Hour)
 		must.Equal(t, "failing an hour later", len(names(FailingDestination)), 0)
 	})
+}
+
+// Otherwise the next message would overtake it at an ordered endpoint, and it would count as canceled too.
+func TestDroppedSubscriptionLetsARunningAttemptEnd(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		s := newStory(t)
+		running, waiting := s.create(takes(3*time.Second)), s.create(fails)
+		synctest.Sleep(time.Second)
+		s.subscribe("other")
+		statusOf := func(msg fanout.ID) Status { return s.matching(Filter{})[s.deliveryID(msg)].Status }
+		must.Equal(t, "during the attempt", []Status{statusOf(running), statusOf(waiting)}, []Status{StatusQueued, StatusCanceled})
+		synctest.Sleep(5 * time.Second)
+		must.Equal(t, "after it", statusOf(running), StatusDelivered)
+	})
+}
+
+func TestFirstExpungeOrTestEventAfterAnUpgradeFollowsTheNewRules(t *testing.T) {
+	t.Parallel()
+	for name, act := range map[string]func(s *story) error{
+		"expunge": func(s *story) error { return s.e.History().ExpungePayload(s.t.Context(), s.a, s.app, s.create(fails)) },
+		"test event": func(s *story) error {
+			_, err := s.e.Messages().SendExample(s.t.Context(), s.a, s.app, s.ep, &fanout.Message{EventType: "order.paid", Payload: []byte(works)})
+			return err
+		},
+	} {
+		simulate(t, func(t *testing.T) {
+			s, log := newStoryBesideAnOlderNode(t)
+			log.hasOlderNode.Store(false)
+			s.check(act(s))
+			must.Equal(t, "the protocol after the "+name, s.e.RequiredProtocol(), Protocol)
+		})
+	}
+}
+
+func newStoryBesideAnOlderNode(t *testing.T) (*story, *sharedLog) {
+	log, s := newSharedLog(1), &story{company: newIdleCompany(t)}
+	m := log.member()
+	log.hasOlderNode.Store(true)
+	s.opts = s.options(storyOptions, func(o *Options) { o.Replica = m })
+	s.e = openEngine(t, s.opts)
+	m.lead(t)
+	s.addApp()
+	s.setUp()
+	return s, log
 }

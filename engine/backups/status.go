@@ -36,7 +36,7 @@ type Status struct {
 	OtherStores int `json:"other_stores,omitzero" schema:"minimum: 1, maximum: 9007199254740991, examples: [1]"`
 
 	// The lineage in which the server writes: `first`, or the id of one that began with a restore or a split
-	Lineage string     `json:"lineage" schema:"maxLength: 16, examples: ['9c01d2e37b6a5f40']"`
+	Lineage string     `json:"lineage" schema:"maxLength: 16, examples: ['9c01d2e37b6a5f40'], optional: true"`
 	Log     *LogStatus `json:"log,omitzero"`
 	// The store's other lineages that have outlived the retention, if any. `harepost lineages delete` deletes one.
 	Outlived []Outlived `json:"outlived_lineages,omitempty" schema:"maxItems: 10000"`

@@ -209,7 +209,7 @@ func (w *world) changeEndpoint(rng *rand.Rand) {
 	case n == 2 && e.eventTypes == nil:
 		e.eventTypes = []string{oneOf(rng, eventTypes...)}
 		w.patch(e, object{"eventTypes": e.eventTypes})
-		w.cancelAt(e, func(d *entry) bool { return d.resends == 0 && !e.subscribes(d.message) })
+		w.cancelAt(e, func(d *entry) bool { return d.resends == 0 && d.inFlight == nil && !e.subscribes(d.message) })
 	case n == 2:
 		e.eventTypes = nil
 		w.patch(e, object{"eventTypes": nil})

@@ -65,11 +65,11 @@ type countsJSON struct {
 	// Deliveries that have become dead letters, and have not been replayed since. Canceled deliveries are not counted.
 	Failed int64 `json:"failed" schema:"minimum: 0, maximum: 9007199254740991"`
 	// All attempts, also those of retries and replays
-	Attempts int64 `json:"attempts" schema:"minimum: 0, maximum: 9007199254740991"`
+	Attempts int64 `json:"attempts" schema:"minimum: 0, maximum: 9007199254740991, optional: true"`
 	// The attempts that have failed
 	FailedAttempts int64 `json:"failed_attempts" schema:"minimum: 0, maximum: 9007199254740991"`
 	// The share of the attempts that have succeeded; null without attempts
-	SuccessRate *float64 `json:"success_rate" schema:"minimum: 0, maximum: 1"`
+	SuccessRate *float64 `json:"success_rate" schema:"minimum: 0, maximum: 1, optional: true"`
 	// Estimated median duration of attempts; null without attempts
 	P50 *float64 `json:"p50_ms" schema:"minimum: 0, maximum: 10800000"`
 	// Estimated 99th percentile of the duration of attempts; null without attempts

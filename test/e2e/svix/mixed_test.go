@@ -2,6 +2,7 @@ package svix
 
 import (
 	"testing"
+	"time"
 
 	"github.com/harepost/harepost/bench/harness"
 	"github.com/harepost/harepost/test/cmdtest"
@@ -98,5 +99,25 @@ func TestDefaultAttemptsWaitForTheLastNodeAndThenSurviveAFailover(t *testing.T) 
 	v1.Read("/v1/default-policy").Has(`{"timeout_ms":30000,"base_delay_ms":100}`)
 	wantDead(queued, 10)
 	wantDead(redirected, 5)
+	c.stopAndCheck()
+}
+
+func TestRecoveryTakesWhatTheLastReleaseHasStoredAsFailedForItsSubscription(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, harnesstest.LastReleased(t), "--dev", svixuser.Retries("1s,1s,1s,1s,1s,1s,1s,1s,1s,1s,10h"))
+	first := c.Nodes[0]
+	org := c.org(first)
+	app, ep, _ := svixuser.Subscribe(org, 500)
+	org.Post("/event-type", `{"name":"other","description":""}`).Is(201)
+	dropped := app.Send("a")
+	ep.Patch("", `{"filterTypes":["other"]}`).Is(200)
+	svixuser.WaitFor(t, "the message to fail", func() bool { return dropped.Read("?with_status=true").Field("delivery").Text("status") == "failed" })
+
+	c.upgrade(first)
+	c.lead(first)
+	fixed := svixuser.NewReceiver(t, 200)
+	ep.Patch("", `{"filterTypes":null,"url":%q}`, fixed.URL).Is(200)
+	ep.Post("/recover", `{"since":%q}`, time.Now().Add(-time.Hour).Format(time.RFC3339)).Is(202)
+	fixed.Await(1)
 	c.stopAndCheck()
 }

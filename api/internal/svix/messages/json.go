@@ -105,11 +105,11 @@ type summaryJSON struct {
 }
 
 type countsJSON struct {
-	Delivered int `json:"delivered" schema:"$ref: Count"` // It has arrived.
-	Pending   int `json:"pending" schema:"$ref: Count"`   // It waits for an attempt.
-	Failed    int `json:"failed" schema:"$ref: Count"`    // It has not arrived, and no attempt is planned.
-	Canceled  int `json:"canceled" schema:"$ref: Count"`  // A person has ended its delivery before it arrived.
-	Skipped   int `json:"skipped" schema:"$ref: Count"`   // It was never queued.
+	Delivered int `json:"delivered" schema:"$ref: Count"`                // It has arrived.
+	Pending   int `json:"pending" schema:"$ref: Count"`                  // It waits for an attempt.
+	Failed    int `json:"failed" schema:"$ref: Count"`                   // It has not arrived, and no attempt is planned.
+	Canceled  int `json:"canceled" schema:"$ref: Count, optional: true"` // A person has ended its delivery before it arrived.
+	Skipped   int `json:"skipped" schema:"$ref: Count"`                  // It was never queued.
 }
 
 func showSummary(s *fanout.Summary) summaryJSON {

@@ -21,8 +21,8 @@ type changedEndpoint deletedEndpoint
 const unsubscribeWait = 5 * time.Second
 
 // SubscriptionChanged cancels the waiting messages that an endpoint no longer subscribes to. With a large
-// backlog, the worker continues after the return. A message that it misses, as after a restart, is canceled
-// when its attempt is due.
+// backlog, the worker continues after the return. It leaves a message in flight, which the next one of an ordered
+// endpoint must not overtake. Such a message, and one that it misses after a restart, is canceled when its attempt is due.
 func (s *Service) SubscriptionChanged(ctx context.Context, a account.ID, app, id fanout.ID) {
 	term, key, after := s.core.Term(), changedEndpoint{a, app, id}, delivery.ID{}
 	if s.core.State().StoredAt(state.LaneOfEndpoint(a, id)) == 0 || !s.core.TryProtocol(protocol.Release0_12) {
@@ -54,7 +54,7 @@ func (s *Service) cancelUnsubscribed(ctx context.Context, e changedEndpoint, aft
 		return next, err
 	}
 	isUnwanted := func(d delivery.Delivery) bool {
-		return !d.IsResend && !ep.Subscribes(d.Message.EventType, d.Message.Channels)
+		return !d.IsResend && !ep.Subscribes(d.Message.EventType, d.Message.Channels) && !s.opts.Busy(d.ID)
 	}
 	waiting := &delivery.Filter{Pending: true, App: e.app, Endpoint: e.id}
 	page, err := s.reader.ListWith(state.ListOptions{Keep: isUnwanted}, e.account, waiting, after, command.MaxControlled)

@@ -123,9 +123,9 @@ func TestExpungePayloadCancelsStoredAndInMemoryDeliveries(t *testing.T) {
 	if n := s.core.State().Pending(); n != 1 {
 		t.Errorf("%d deliveries are pending, want only the other message's delivery", n)
 	}
-	page, err := s.MessagesOfEndpoint(t.Context(), a, app, fanout.ID{1}, fanout.Filter{Status: new(fanout.Fail), WithContent: true}, Cursor{})
+	page, err := s.MessagesOfEndpoint(t.Context(), a, app, fanout.ID{1}, fanout.Filter{Status: new(fanout.Canceled), WithContent: true}, Cursor{})
 	if p := page.Items; err != nil || len(p) != 1 || !p[0].Message.Expired || p[0].Message.Payload != nil || !p[0].Next.IsZero() {
-		t.Errorf("want a failed message without payload or retry: %+v, %v", page, err)
+		t.Errorf("want a canceled message without payload or retry: %+v, %v", page, err)
 	}
 	coretest.Verify(t, s.core)
 }

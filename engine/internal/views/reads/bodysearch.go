@@ -1,6 +1,7 @@
 package reads
 
 import (
+	"bytes"
 	"mime"
 	"net/url"
 	"slices"
@@ -36,7 +37,7 @@ func (f *TextFinder) IsInMessage(c *vault.Content, contentType string) (_ bool, 
 	} else {
 		text = bodytext.ToUTF8(c.Payload, contentType)
 	}
-	return f.isInText(text, contentType), len(text), nil
+	return f.isInEither(text, c.Payload, contentType), len(text), nil
 }
 
 // isInSend is IsInMessage for the body of a send.
@@ -48,7 +49,12 @@ func (f *TextFinder) isInSend(body []byte, headers []delivery.Header) (_ bool, s
 		return ""
 	}
 	text := bodytext.ToUTF8(bodytext.Decompress(body, header("Content-Encoding")), header("Content-Type"))
-	return f.isInText(text, header("Content-Type")), len(text)
+	return f.isInEither(text, body, header("Content-Type")), len(text)
+}
+
+// isInEither searches a body's text, and its stored bytes, because a header may name a charset that they do not have.
+func (f *TextFinder) isInEither(text, stored []byte, contentType string) bool {
+	return f.isInText(text, contentType) || !bytes.Equal(text, stored) && utf8.Valid(stored) && f.isInText(stored, contentType)
 }
 
 // isInText searches a body that is decompressed and in UTF-8. A form's value may itself be JSON.

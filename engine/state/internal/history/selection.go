@@ -145,7 +145,7 @@ func (sel *Selector) isWithdrawn(v *view, message delivery.ID) bool {
 	c := v.in(keys.SpaceAttempt)
 	var wasCanceled, wasTriedAgain bool
 	for range c.under(endpointPrefix(keys.SpaceAttempt, v.account, message, sel.Endpoint)) {
-		if at := c.attempt(); at.isWithdrawal() || fanout.IsCancellation(at.errorText()) {
+		if at := c.attempt(); at.isWithdrawal() || at.errorText() == fanout.CanceledOnRequest { // which 0.11.0 stored as a failure
 			wasCanceled, wasTriedAgain = true, false
 		} else if sel.isEarlier(at.ID.Time()) {
 			wasTriedAgain = true
