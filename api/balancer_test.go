@@ -91,7 +91,7 @@ func TestSmallChunkedBodyNeedsNoReservationHoweverItArrives(t *testing.T) {
 			t.Fatalf("%.300q: %d %s", parts, resp.StatusCode, text)
 		}
 	}
-	request := head + "1;a=b\r\n[\r\nA\r\n\r\n \r\n\r\n  ]\r\n0\r\nX-Sum: 1\r\n\r\n"
+	request := head + "1;a=b\r\n[\r\nA\r\n\r\n \r\n\r\n  ]\r\n0\r\n\r\n"
 	for i := 1; i < len(request); i++ {
 		send(202, request[:i], request[i:])
 	}

@@ -37,6 +37,7 @@ func (cs *connServer) limitBody(h *fasthttp.RequestHeader) fasthttp.RequestConfi
 	cs.removeSubPath(h)
 	head, n := &cs.head, h.ContentLength()
 	*head = requestHead{dialect: cs.router.DialectOf(h.RequestURI()), limit: cs.smallBody(), declared: chunked}
+	head.isChunked, head.mayBeHidden = n == chunked, cs.conn.Reads() == cs.readsAtTrailer
 	if n != chunked && n <= conns.SmallBodyBytes {
 		return fasthttp.RequestConfig{}
 	}

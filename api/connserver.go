@@ -25,6 +25,8 @@ type connServer struct {
 	head requestHead
 	last *fasthttp.Request // the request that was served last; see limitBody
 
+	readsAtTrailer int // the connection's reads when a doubtful chunked body had ended, or 0; see checkTrailer
+
 	// These are set on a server for long heads.
 	longHead   []byte                  // space for the head
 	longHeader *fasthttp.RequestHeader // the head that was parsed last
@@ -39,6 +41,8 @@ type requestHead struct {
 	refusal  *problem.Problem        // the error for exceeding the limit, if its size is not the reason
 	kept     *fasthttp.RequestHeader // a copy, for web.BodyLimit.KeepsHead
 	timeout  time.Duration           // for reading the body, or a long head; 0 means Options.ReadTimeout
+
+	isChunked, mayBeHidden bool // see checkTrailer
 
 	sendRoute *web.Route // the route of a large body, if it accepts sends or messages
 }
@@ -84,10 +88,15 @@ func (cs *connServer) run(c *conns.Conn) {
 	if err := cs.http.ServeConn(c); err != nil && err != net.ErrClosed {
 		cs.http.Logger.Printf("connection from %s: %v", c.RemoteAddr(), err)
 	}
-	cs.conn, cs.head = nil, requestHead{}
+	cs.conn, cs.head, cs.readsAtTrailer = nil, requestHead{}, 0
 }
 
 func (cs *connServer) serveRequest(ctx *fasthttp.RequestCtx) {
+	if p := cs.checkTrailer(&ctx.Request.Header); p != nil {
+		ctx.SetConnectionClose()
+		cs.refuseUnread(ctx, nil, p)
+		return
+	}
 	cs.head, cs.last = requestHead{}, &ctx.Request
 	cs.serve(ctx)
 }

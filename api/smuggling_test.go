@@ -17,6 +17,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"github.com/harepost/harepost/api/internal/web"
+	"github.com/harepost/harepost/test/must"
 )
 
 // smuggling holds well-known requests on whose boundaries HTTP parsers disagree.
@@ -137,6 +138,36 @@ func TestSmugglingCorpus(t *testing.T) {
 			}
 		})
 	}
+}
+
+// A proxy may pass a trailer that it would remove as a header, and may read on after a bare line feed.
+func TestTrailerIsNoHeaderAndHidesNoRequest(t *testing.T) {
+	t.Parallel()
+	s := startServer(t, Options{}, nil)
+	const start = "GET /healthz HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n1\r\na\r\n0\r\n"
+	const next = "GET /readyz HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n"
+	f := func(want []int, writes ...string) {
+		t.Helper()
+		c := s.dial()
+		defer c.Close()
+		var got []int
+		for r := bufio.NewReader(c); len(got) < len(want); {
+			if len(got) < len(writes) {
+				_, _ = io.WriteString(c, writes[len(got)]) // a failure shows in the response
+			}
+			resp, err := http.ReadResponse(r, nil)
+			must.NoError(t, err)
+			_, _ = io.Copy(io.Discard, resp.Body)
+			got = append(got, resp.StatusCode)
+			must.Equal(t, "the connection is closed", resp.Close, len(got) == len(want))
+		}
+		must.Equal(t, fmt.Sprintf("the statuses for %q", writes), got, want)
+	}
+	f([]int{200, 200, 200}, start+"\r\n", start+"\r\n", next)
+	f([]int{200, 200}, start+"\r\n"+next)
+	f([]int{200, 400}, start+"\n"+next)
+	f([]int{400}, start+"X-Forwarded-For: 192.0.2.1\r\n\r\n")
+	f([]int{400}, start+"A: b\r\n\n"+next)
 }
 
 // seenRequest is one request as a parser sees it.

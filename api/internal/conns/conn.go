@@ -37,6 +37,7 @@ type Conn struct {
 
 	readBuffer, unread []byte // see ReadBuffer and Unread; owned by the connection's goroutine
 	filled             int    // bytes of readBuffer; see RequestStart
+	reads              int    // see Reads
 
 	waits    context.Context // for a request that waits; it ends at displacement and at CloseAll
 	endWaits context.CancelFunc

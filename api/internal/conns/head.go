@@ -19,11 +19,15 @@ func (c *Conn) Read(p []byte) (n int, err error) {
 		n, err = c.read(p)
 	}
 	c.filled = 0
+	c.reads++
 	if start := len(c.readBuffer) - len(p); start >= 0 && len(p) > 0 && &p[0] == &c.readBuffer[start] {
 		c.filled = start + n
 	}
 	return n, err
 }
+
+// Reads returns how often Read has been called.
+func (c *Conn) Reads() int { return c.reads }
 
 // readFirst keeps a new connection idle until its first byte. fasthttp would give it only the time for
 // one request, and then respond with 408, but load balancers open connections in advance.
