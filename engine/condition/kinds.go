@@ -395,7 +395,7 @@ var (
 	// because the sender sees no error. In a cluster, a body that a follower has refused for its size or
 	// encoding counts only in the metric harepost_sends_refused_total.
 	MessagesRefused = declare(Kind{"messages_refused", Warning, Account, false, "send", "Messages refused",
-		"Correct the sender, and send again what was refused; the server's log names requests. This is only a notice unless refusals keep coming, and ends 24 hours after the last."})
+		"Correct the sender, and send again what was refused; the server's log names requests. A warning becomes a notice 15 minutes after the last refusal, and the notice ends after 24 hours."})
 
 	// Overloaded is raised when the API has refused sends or messages of the account for overload in the last
 	// minute. Until such refusals have lasted for a minute, this is a notice. See docs/sizing.md#overload.

@@ -142,7 +142,8 @@ export function submitButton(label, className = "primary") {
 export function form({ onSubmit, ...attributes }, ...children) {
   const problem = h("div", { class: "form-error" });
   const element = h("form", { class: "stack", onsubmit, ...attributes }, problem, children);
-  element.addEventListener("change", () => applyConditions(element));
+  // On "change" alone, a group would appear as the user leaves a field, and move the button that is being clicked.
+  for (const event of ["input", "change"]) element.addEventListener(event, () => applyConditions(element));
   applyConditions(element);
   async function onsubmit(event) {
     event.preventDefault();
