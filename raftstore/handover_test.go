@@ -211,6 +211,7 @@ func TestNodeLeadsOnlyWhenEngineIsReady(t *testing.T) {
 		}
 		resume()
 		l := leaderOf(ms)
+		synctest.Wait() // the engine is ready just before its node notes the term
 		if l.node.Term() == 0 || !l.node.Leads() {
 			t.Errorf("%s leads without a term", l.id)
 		}
