@@ -142,8 +142,10 @@ export function submitButton(label, className = "primary") {
 export function form({ onSubmit, ...attributes }, ...children) {
   const problem = h("div", { class: "form-error" });
   const element = h("form", { class: "stack", onsubmit, ...attributes }, problem, children);
-  // On "change" alone, a group would appear as the user leaves a field, and move the button that is being clicked.
-  for (const event of ["input", "change"]) element.addEventListener(event, () => applyConditions(element));
+  element.addEventListener("change", () => applyConditions(element));
+  // Typing counts too, or a group would appear as the user leaves a field, and move the button that is being clicked.
+  // A choice does not, because its own handler of "change" may still read the group that it hides.
+  element.addEventListener("input", (event) => event instanceof InputEvent && applyConditions(element));
   applyConditions(element);
   async function onsubmit(event) {
     event.preventDefault();
